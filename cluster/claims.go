@@ -80,6 +80,12 @@ func (r *claimRegistry) Read(ctx context.Context, key replicated.ClaimKey) (repl
 // Find implements replicated.ClaimReader.
 func (r *claimRegistry) Find(key replicated.ClaimKey) replicated.Claim { return r.table.Find(key) }
 
+// Count implements replicated.ClaimReader.
+func (r *claimRegistry) Count() int {
+	_, live := r.table.Clock()
+	return live
+}
+
 // Others implements replicated.ClaimReader.
 func (r *claimRegistry) Others() (ids []string) {
 	for _, m := range r.node.machine.Members() {

@@ -70,7 +70,7 @@ func (h *Host) newCall(ctx context.Context, req driver.Request) (context.Context
 // isLong reports whether the call's default deadline is stream_timeout.
 func (c *Call) isLong() bool {
 	isUpload := c.req.Input && c.req.Declared
-	return c.req.Stream || isUpload || c.op == calls.StartJob
+	return c.req.Stream || isUpload || c.req.IsPatient()
 }
 
 // opened returns a call that has started, or ends it with the error that prevented the
@@ -347,6 +347,9 @@ func (c *Call) invocation(g *pool.Grant, turn *sessions.Turn, atHome bool) drive
 	}
 	if r.Tool == cells.Tool {
 		inv.Metadata = c.cellMetadata(g.Pool().Config(), r)
+	}
+	if c.target.tool.Stream && jobs.IsRunID(c.id) {
+		showChunks(&inv, g.Worker().Description())
 	}
 	if turn != nil {
 		inv.Epoch, inv.Local = turn.Terms()

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
@@ -15,7 +16,9 @@ import (
 // UseStoredJobs lets package embed answer for stored jobs. It's called before Run.
 func (h *Host) UseStoredJobs(stored jobs.Stored) jobs.Lookups {
 	h.stored = stored
-	return jobs.Lookups{Target: h.findTarget, Session: h.cfg.Registry.Session, Shares: h.jobShares}
+	return jobs.Lookups{
+		Target: h.findTarget, Session: h.cfg.Registry.Session, Shares: h.jobShares, KnowsCall: h.callIDs.Knows, MarkDelivered: h.callIDs.MarkDelivered,
+	}
 }
 
 func (h *Host) jobShares() map[string]jobs.Share {
@@ -53,6 +56,14 @@ func (c *Call) placeJob(ctx context.Context, turn *sessions.Turn, t *pool.Ticket
 	}
 	a.onRelease = free
 	return a, nil
+}
+
+// showChunks lets the attempt of a stored job be followed, if its worker can send the chunks and still make their list.
+func showChunks(inv *driver.Invocation, worker driver.Description) {
+	if slices.Contains(worker.Capabilities, driver.GathersStreams) {
+		inv.Metadata = withEntry(inv.Metadata, driver.GatherKey, "")
+		_, inv.Stream = inv.Metadata[driver.GatherKey]
+	}
 }
 
 // askStoredJobs answers a call of jobwire.Tool. That needs no worker, so it's also answered while the host drains. No upgrade
@@ -101,13 +112,13 @@ func (h *Host) readJob(ctx context.Context, c *Call, read jobs.Reader) error {
 		return err
 	}
 	reading, stop := context.WithCancelCause(ctx)
-	run := &jobReading{localRun: newLocalRun(stop), progress: make(chan driver.Progress, 1)}
+	run := &jobReading{localRun: newLocalRun(stop), messages: make(chan driver.Message)}
 	a := &attempt{call: c, run: run, place: &driver.Place{}, atHome: true, resumable: c.enterResumable()}
 	c.target.tool, c.retryStart = &driver.Tool{Name: driver.Result}, nil
 	c.attempt.Store(a)
 	h.life.Go(func() {
 		defer a.release()
-		result, err := read(reading, run.report)
+		result, err := read(reading, func(m driver.Message) error { return run.pass(reading, m) })
 		if cause := context.Cause(reading); err != nil && errdefs.ReasonOf(cause) == errdefs.Draining {
 			err = cause
 		}
@@ -127,26 +138,28 @@ func (h *Host) endAtStop(reading context.Context, stop context.CancelCauseFunc) 
 	}
 }
 
-// jobReading is a localRun that also gives progress.
+// jobReading is a localRun that also gives progress and chunks.
 type jobReading struct {
 	*localRun
 
-	progress chan driver.Progress
+	messages chan driver.Message
 }
 
-// report drops a report while the last one is unread.
-func (r *jobReading) report(p driver.Progress) {
+// pass blocks until the caller has a message.
+func (r *jobReading) pass(ctx context.Context, m driver.Message) error {
 	select {
-	case r.progress <- p:
-	default:
+	case r.messages <- m:
+		return nil
+	case <-ctx.Done():
+		return errdefs.Ended(ctx, "while the job was followed; it goes on")
 	}
 }
 
 // Recv implements [Running].
 func (r *jobReading) Recv(ctx context.Context) (driver.Message, error) {
 	select {
-	case p := <-r.progress:
-		return driver.Message{Progress: &p}, nil
+	case m := <-r.messages:
+		return m, nil
 	case <-r.cancelled:
 	case <-r.done:
 	case <-ctx.Done():

@@ -3,10 +3,13 @@
 package integration_test
 
 import (
+	"bufio"
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -38,8 +41,8 @@ func (d doors) awaitProgress(t *testing.T, token, id string) {
 
 func TestJobsWaitRunAndAreFollowedAndCancelled(t *testing.T) {
 	t.Parallel()
-	d := newOffice(t, "queue_timeout=10ms")
-	ann, bob := d.token(t, "ann", "--max-requests", "4"), d.token(t, "bob")
+	d := newOffice(t, "queue_timeout=10ms", "max_jobs=4")
+	ann, bob := d.token(t, "ann"), d.token(t, "bob")
 	held, release := d.heldJob(t)
 	const wait, events = "Prefer: wait=50", "Accept: text/event-stream"
 	d.want(t, ann, held, asJob+"first", `202…"url":"/v1/jobs/first"`)
@@ -51,7 +54,7 @@ func TestJobsWaitRunAndAreFollowedAndCancelled(t *testing.T) {
 		{ann, held, asJob + "a/b", "202…queued…/v1/jobs/a%2Fb"},
 		{ann, `POST /v1/tools/receipt {"paid": true}`, asJob + "file", "202…queued"},
 		{ann, `POST /v1/tools/receipt {"paid": "?"}`, asJob + "wrong", "202…queued"},
-		{ann, held, asJob + "fifth", "429…4 unfinished jobs"},
+		{ann, held, asJob + "fifth", "429…max_jobs"},
 		{ann, "GET /v1/results/file", "Snakepit-Timeout: 10ms", "504…goes on"},
 		{bob, held, asJob + "dropped", "202"},
 		{bob, "DELETE /v1/jobs/dropped", "", "20"},
@@ -76,34 +79,114 @@ func TestJobsWaitRunAndAreFollowedAndCancelled(t *testing.T) {
 		{"POST /v1/tools/who", "Prefer: respond-async, wait=50", "200…token:ann"},
 		{"GET /v1/jobs/file", events, "200…data: …event: done"},
 		{`POST /v1/tools/count {"to": 2}`, "Idempotency-Key: gathered", "200 application/json [1,2]"},
-		{"GET /v1/jobs/gathered", events, `200…event: error…"status":409…gathered its chunks`},
+		{"GET /v1/jobs/gathered", events, "404…/v1/results/KEY"},
 	} {
 		d.want(t, ann, c[0], c[1], c[2])
 	}
 }
 
-func TestRunningAndWaitingJobsOutliveAnUpgrade(t *testing.T) {
+func TestRequestWithAKeyRunsOnceWithAndWithoutThePreference(t *testing.T) {
+	t.Parallel()
+	s := newSteady(t)
+	const visit, inSession, async = "POST /v1/tools/visit", "Snakepit-Session: s", "Prefer: respond-async"
+	s.expect("200 1", visit, inSession, "Idempotency-Key: call")
+	s.expect("200 1", visit, inSession, "Idempotency-Key: call", async)
+	s.expect("202", visit, inSession, "Idempotency-Key: job", async)
+	s.expect("200 2", visit, inSession, "Idempotency-Key: job")
+	s.expect("200 3", visit, inSession)
+	if status := s.must(t, "status", "-o", "json", s.dataDir); strings.Contains(status, "call_not_found") {
+		t.Errorf("the search for a job counts as a refused call: %s", status)
+	}
+}
+
+// follow opens a job's stream, and returns a function that reads up to the next line with a text.
+func (d doors) follow(t *testing.T, token, id string) (readUntil func(text string) string) {
+	t.Helper()
+	r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, d.URL+"/v1/jobs/"+id, http.NoBody)
+	r.Header.Set("Authorization", "Bearer "+token)
+	r.Header.Set("Accept", "application/x-ndjson")
+	got, err := http.DefaultClient.Do(r) //nolint:bodyclose // The cleanup does.
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = got.Body.Close() })
+	lines := bufio.NewReader(got.Body)
+	return func(text string) (read string) {
+		for {
+			line, err := lines.ReadString('\n')
+			if err != nil {
+				t.Fatalf("the stream ends without %s after %.500s: %v", text, read, err)
+			}
+			if read += strings.ReplaceAll(line, " ", ""); strings.Contains(line, text) {
+				return read
+			}
+		}
+	}
+}
+
+func TestAcceptedJobsAndTheirFollowersOutliveUpgradesAndARestart(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	d := newOffice(t)
-	token := d.token(t, "ann", "--max-requests", "2")
+	token := d.token(t, "ann")
 	held, release := d.heldJob(t)
 	d.want(t, token, strings.Replace(held, "}", `, "mib": 12}`, 1), asJob+"running", "202")
-	d.awaitProgress(t, token, "running")
+	early := d.follow(t, token, "running")
+	seen := early(`"chunk":"11 `)
 	d.want(t, token, held, asJob+"waiting", "202…queued")
 	for range 2 {
 		d.must(t, "upgrade")
 		d.want(t, token, "GET /v1/jobs/running", "", `202…"state":"running"`)
 		d.want(t, token, "GET /v1/jobs/waiting", "", "202…queued")
-		d.want(t, token, held, asJob+"third", "429…unfinished")
 	}
+	late := d.follow(t, token, "running") // The worker has kept only its last chunks for the new host.
 	release()
+	chunkOf := regexp.MustCompile(`{"chunk":"(.*)"}`)
+	for _, got := range []string{seen + early(`{"done":{}}`), late(`{"done":{}}`)} {
+		var chunks []string
+		for _, match := range chunkOf.FindAllStringSubmatch(got, -1) {
+			chunks = append(chunks, match[1])
+		}
+		if all := strings.Join(chunks, " "); all != "begun 0 1 2 3 4 5 6 7 8 9 10 11 token:ann" {
+			t.Errorf("a follower has got %s", all)
+		}
+	}
 	d.want(t, token, "GET /v1/jobs/waiting", "Prefer: wait=50", `200 application/json ["begun","token:ann"]`)
-	got := strings.ReplaceAll(d.ask(t.Context(), token, "GET /v1/jobs/running", "Prefer: wait=50"), " ", "")
-	if !strings.Contains(got, `["begun","0","1","2","3","4","5","6","7","8","9","10","11","token:ann"]`) {
+	d.must(t, "jobs", "pause")
+	d.want(t, token, "POST /v1/tools/who", asJob+"stored", "202")
+	d.must(t, "stop")
+
+	d = doors{d.place, observe(t, d.serve(t, d.adapter(t, "office.py"), append(knobs(), "--workers", "1", "-o", "json")...))}
+	d.must(t, "jobs", "resume")
+	d.want(t, token, "GET /v1/jobs/stored", "Prefer: wait=50", "200…token:ann")
+	d.want(t, token, "GET /v1/jobs/waiting", "", `200 application/json ["begun","token:ann"]`)
+}
+
+func TestFollowerLearnsThatItsAttemptHasFailed(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	d := choreDoors(t)
+	token, signal := d.token(t), filepath.Join(d.dir, "signal")
+	d.want(t, token, fmt.Sprintf(`POST /v1/tools/flaky {"path": %q}`, signal), asJob+"a", "202")
+	readUntil := d.follow(t, token, "a")
+	readUntil(`"first"`)
+	d.write(t, "signal", "")
+	if got := readUntil(`"error"`); !strings.Contains(got, `"reason":"conflict"`) || strings.Contains(got, "chunk\":") {
 		t.Error(got)
 	}
-	d.must(t, "stop")
+	d.want(t, token, "GET /v1/jobs/a", "Prefer: wait=50", `200 application/json ["second","end"]`)
+}
+
+func TestJobsOfOneCallerLeaveCallIDsToOthers(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newSteady(t, "max_call_ids=100")
+	s.expect("200 1", "POST /v1/tools/visit", "Snakepit-Session: s", "Idempotency-Key: early")
+	for range 300 {
+		s.expect("200", "POST /v1/tools/who", "Prefer: respond-async, wait=50")
+	}
+	s.expect("200 2", "POST /v1/tools/visit", "Snakepit-Session: s", "Idempotency-Key: late")
+	s.expect("200 1", "POST /v1/tools/visit", "Snakepit-Session: s", "Idempotency-Key: early")
 }
 
 func TestHostToolThatReturnsARefusalRunsOnce(t *testing.T) {
@@ -122,56 +205,23 @@ func TestHostToolThatReturnsARefusalRunsOnce(t *testing.T) {
 	}
 }
 
-func TestWaitingJobsOutliveMovesAndTheStopOfTheirNode(t *testing.T) {
-	slow.Test(t)
-	p := newPlace(t)
-	var members []*member
-	var nodes []steady
-	for _, name := range []string{"n1", "n2", "n3"} {
-		m := p.memberOn(t, name, seat{program.FreeAddress(t), name, p.adapter(t, "steady.py"), knobs("slots=2", "queue_timeout=50s")}, members...)
-		members, nodes = append(members, m), append(nodes, p.steadyAt(t, name, m.server))
-	}
-	p.awaitThreeVoters(t)
-	a := nodes[0]
-	a.token = doors{place: p}.token(t, "shop", a.dataDir)
-	const inSession, async, visits = "Snakepit-Session: s", "Prefer: respond-async", 8
-	a.expect("200", "POST /v1/tools/who", inSession)
-	a.expect("202", `POST /v1/tools/nap {"seconds": 2}`, async, inSession)
-	for i := 1; i <= visits; i++ {
-		a.expect("202", "POST /v1/tools/visit", async, inSession, fmt.Sprint("Idempotency-Key: visit-", i))
-		a.expect("202", `POST /v1/tools/nap {"seconds": 0.5}`, async, inSession)
-	}
-	followed := a.meanwhile(func() {
-		a.expect(fmt.Sprintf("data: %d\n", visits), fmt.Sprint("GET /v1/jobs/visit-", visits), "Accept: text/event-stream")
-	})
-	for _, to := range []*member{members[1], members[0], members[2]} {
-		p.must(t, "sessions", "move", "shop/s", to.ID, a.dataDir)
-	}
-	p.must(t, "stop", nodes[2].dataDir)
-	a.expect(fmt.Sprintf("200 %d\n", visits+1), "POST /v1/tools/visit", inSession, "Snakepit-Timeout: 50s")
-	for i := 1; i <= visits; i++ {
-		a.expect(fmt.Sprintf("200 %d\n", i), fmt.Sprint("GET /v1/jobs/visit-", i), "Prefer: wait=50")
-	}
-	followed()
-}
-
-func TestFetchedResultsGiveWayToThoseOfLaterJobs(t *testing.T) {
+func TestCallThatCannotBeStoredIsAnsweredAtItsEndWithTheTimeOfAJob(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
+	const async = "Prefer: respond-async"
 	p := newPlace(t)
-	m := p.memberOn(t, "n1", seat{program.FreeAddress(t), "n1", p.adapter(t, "steady.py"), knobs("result_memory=10MiB", "orphan_grace=10")})
-	s := p.steadyAt(t, "n1", m.server)
-	s.token = doors{place: p}.token(t, "shop", s.dataDir)
-	const async, wait = "Prefer: respond-async", "Prefer: wait=50"
-	for _, id := range []string{"first", "second"} {
-		s.expect("202", "POST /v1/tools/large", async, "Idempotency-Key: "+id)
-		s.expect("200", "GET /v1/jobs/"+id, wait)
-	}
-	s.upgrade()
-	s.expect("202", "POST /v1/tools/large", async, "Idempotency-Key: third")
-	s.expect("200", "GET /v1/jobs/third", wait)
-	s.expect(`"state":"failed"`, "POST /v1/tools/large", async, "Idempotency-Key: first")
-	s.expect("outcome_unknown", "GET /v1/jobs/second")
+	impatient := knobs("slots=1", "pool_size=1", "queue_timeout=10ms", "call_timeout=100ms")
+	node := p.steadyAt(t, "n1", p.memberOn(t, "n1", seat{program.FreeAddress(t), "n1", p.adapter(t, "steady.py"), impatient}).server)
+	node.token = doors{place: p}.token(t, "shop", node.dataDir)
+	first := node.hold("a", async)
+	queued := node.meanwhile(func() { node.expect(`200 "awake"`, `POST /v1/tools/nap {"seconds": 0.3}`, async, "Idempotency-Key: k") })
+	eventually(t, "the second call waits", func() bool { return strings.Contains(node.must(t, "status", "-o", "json", node.dataDir), `"queued": 1`) })
+	node.expect("queue_timeout", "POST /v1/tools/who", "Snakepit-Timeout: 1m")
+	node.release(first, queued)
+	node.expect("404", "GET /v1/jobs/k")
+
+	s := newSteady(t)
+	s.expect("200 17825792", `POST /v1/tools/length {"text": "`+strings.Repeat("x", 17<<20)+`"}`, async)
 }
 
 func TestProgressWithAnEndlessTotalIsReportedWithoutIt(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -14,7 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
-// doubtedJob is a sync job whose host was killed between the tool's end and its checkpoint.
+// doubtedJob is a sync call with a key whose host was killed between the tool's end and its checkpoint.
 type doubtedJob struct {
 	*diaryHost
 	doors     doors
@@ -31,7 +32,11 @@ func newDoubtedJob(t *testing.T) doubtedJob {
 	j.doors.want(t, j.token, `POST /v1/tools/add {"entry": 1}`, "Snakepit-Session: ann", "200")
 	j.workerPID = h.session(t, "other").read().PID
 	args := fmt.Sprintf(`{"entry": 2, "begun": %q, "until": %q}`, filepath.Join(p.dir, "begun"), filepath.Join(p.dir, "end"))
-	j.doors.want(t, j.token, "POST /v1/tools/add_slow_to_save "+args, asJob+"second|Snakepit-Session: ann", "202")
+	var calling sync.WaitGroup
+	defer calling.Wait()
+	calling.Go(func() {
+		j.doors.ask(t.Context(), j.token, "POST /v1/tools/add_slow_to_save "+args, "Idempotency-Key: second", "Snakepit-Session: ann")
+	})
 	p.awaitFile(t, "begun")
 	h.stop(t, syscall.SIGKILL)
 	return j
@@ -49,9 +54,9 @@ func TestJobWithoutItsCheckpointRunsUntilItsWorkerDies(t *testing.T) {
 	t.Parallel()
 	j := newDoubtedJob(t)
 	j.start(t)
-	j.doors.want(t, j.token, "GET /v1/jobs/second", "", "202…running")
+	j.doors.want(t, j.token, "GET /v1/results/second", "Snakepit-Timeout: 100ms", "504…goes on")
 	killWorker(t, j.workerPID)
-	j.doors.want(t, j.token, "GET /v1/jobs/second", "Prefer: wait=30", "5…outcome_unknown…memory may lack")
+	j.doors.want(t, j.token, "GET /v1/results/second", "Snakepit-Timeout: 30", "5…outcome_unknown…memory may lack")
 }
 
 func TestResultWhoseCheckpointFindsNoRoomIsUnknownUntilThereIsRoom(t *testing.T) {
@@ -62,12 +67,12 @@ func TestResultWhoseCheckpointFindsNoRoomIsUnknownUntilThereIsRoom(t *testing.T)
 	j.knobs = append(j.knobs, "max_memory_store=1KiB")
 	j.start(t)
 	j.letCheckpointsEnd(t)
-	j.doors.want(t, j.token, "GET /v1/jobs/second", "Prefer: wait=30", "5…outcome_unknown…memory may lack")
+	j.doors.want(t, j.token, "GET /v1/results/second", "Snakepit-Timeout: 30", "5…outcome_unknown…memory may lack")
 	j.stop(t, syscall.SIGKILL)
 	j.knobs = withRoom
 	j.start(t)
 	eventually(t, "the job has no result", func() bool {
-		return strings.HasPrefix(j.doors.ask(t.Context(), j.token, "GET /v1/jobs/second", "Prefer: wait=30"), "200 application/json 2")
+		return strings.HasPrefix(j.doors.ask(t.Context(), j.token, "GET /v1/results/second", "Snakepit-Timeout: 30"), "200 application/json 2")
 	})
 	killWorker(t, j.workerPID)
 	j.doors.want(t, j.token, "POST /v1/tools/read", "Snakepit-Session: ann", `200…[1,2]…"loss":null`)

@@ -11,3 +11,22 @@ const (
 	JobLook   JobAction = "look"
 	JobCancel JobAction = "cancel"
 )
+
+const (
+	// PatientKey in a call's metadata gives the call the time of a job: its default deadline is stream_timeout, and only
+	// the deadline ends its wait for a worker.
+	PatientKey = "snakepit-patient"
+	// GatherKey in a stream's metadata asks for the list of its chunks as the result. The chunks are sent too.
+	GatherKey = "snakepit-gather"
+	// GathersStreams is the capability of a worker that knows GatherKey.
+	GathersStreams = "gathers_streams"
+)
+
+// IsPatient reports whether a request has the time of a job.
+func (r *Request) IsPatient() bool {
+	if len(r.Metadata) == 0 {
+		return r.Job == JobStart
+	}
+	_, isAsked := r.Metadata[PatientKey]
+	return isAsked || r.Job == JobStart
+}

@@ -64,10 +64,8 @@ type Request struct {
 	// Identity is who has made the call, as its door has verified it (proto/LANE.md). Empty: the host's
 	// own program or user.
 	Identity string
-	// Job is empty for an ordinary call. With JobStart, MaxJobs is how many unfinished jobs Caller may
-	// have on a node; zero: any number.
-	Job     JobAction
-	MaxJobs int64
+	// Job is empty for an ordinary call.
+	Job JobAction
 }
 
 // PayloadSize is the number of bytes in Payload and MorePayload.

@@ -21,8 +21,6 @@ type API struct {
 	RPC      *rpc.Server
 	Version  string
 	CrashDir string
-
-	onlyStored bool // a request for a job means no named call
 }
 
 // Routes lists the API's routes.

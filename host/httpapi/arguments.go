@@ -46,7 +46,6 @@ func (c *toolCall) readArguments(ctx context.Context) (err error) {
 	if err != nil {
 		return c.readJSON()
 	}
-	c.yields = tool.Stream
 	if err := c.checkTool(tool); err != nil {
 		return err
 	}

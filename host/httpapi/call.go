@@ -20,7 +20,6 @@ type toolCall struct {
 	w      http.ResponseWriter
 	r      *http.Request
 	body   *web.BodyReader
-	yields bool                // the tool gives chunks
 	upload *httptool.Arguments // nil: the arguments are JSON
 }
 
@@ -38,9 +37,10 @@ func (a API) call(w http.ResponseWriter, r *http.Request) (err error) {
 		return err
 	}
 	if c.async {
-		return c.startJob(r.Context())
+		return c.deferCall(r.Context())
 	}
-	return c.run(r.Context())
+	web.LeaveStore(r.Context())
+	return c.runUnlessJob(r.Context())
 }
 
 func limitsOf(ctx context.Context) *access.Principal {

@@ -16,29 +16,19 @@
 //
 // # Jobs
 //
-//   - A refusal within a tenth of a second is the answer to the start. A later refusal is the job's error. With
-//     "Prefer: respond-async, wait=N", a job that ends in time is answered like an ordinary call.
+// Every job is a stored one, and its routes call the tool of internal/jobwire. An upgrade waits for such a request, or relays it
+// whole (host/web/handover.go).
+//
+//   - With "Prefer: respond-async, wait=N", a job that ends in time is answered like an ordinary call.
+//   - A request that repeats a call's key is answered like that call, whatever it prefers. A request without the preference that
+//     repeats a job waits for the job's end.
+//   - A submission gives 202 also if its id finds a job that has ended; the state tells.
 //   - DELETE gives 200 once the tool has stopped, and else 202. A job that had ended before keeps its result.
 //   - An operator of all pools sees each job as CALLER/ID. A JWT sees only its subject's jobs, whatever its
 //     role.
-//   - A job's address works for every call with an Idempotency-Key, but a stream that was gathered into a list
-//     has no events.
-//   - If result_memory is full, the results that were sent whole from their jobs' addresses give way, the
-//     earliest first. Their ids stay used, and their jobs count as failed with outcome_unknown.
-//   - The chunks of all running jobs share a second result_memory, beyond 1 MiB each. One caller gets at most
-//     three quarters of what the others leave free. A job without room keeps only its newest 1 MiB, and a crash
-//     of the host may also cost it its oldest chunks. Asking for those is an error.
-//   - A host that stops goes on with its jobs for shutdown_timeout. A job that hasn't begun by then fails with
-//     no_workers.
-//   - With a number in the knob prefetch, a job that waits in a worker counts as running.
-//   - While a job's node doesn't answer, a request for the job waits for orphan_grace and 5 s more. It then
-//     gets outcome_unknown without the header Snakepit-Job, since the job may still run.
-//
-// # Stored jobs
-//
-// Their routes call the tool of internal/jobwire. An upgrade waits for such a request, or relays it whole (host/web/handover.go).
-// POST /v1/jobs gives 202 also if its id finds a job that has ended; the state tells. The address of a repeating job
-// gives 202 until the job is cancelled, and Prefer: wait waits only for its first run.
+//   - The chunks of all running jobs share a second result_memory, beyond 1 MiB each. A reader who needs a chunk that has given
+//     way gets the rest when the job is done. A job that has failed keeps no chunks.
+//   - The address of a repeating job gives 202 until the job is cancelled, and Prefer: wait waits only for its first run.
 //
 // # Concurrency
 //

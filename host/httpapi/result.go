@@ -23,28 +23,33 @@ func (a API) fetchResult(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	req.Payload, _ = jsontool.Arguments(nil) // can't fail
+	return writeEnd(w, r, req, a.Run)
+}
+
+// writeEnd answers with the end of a call or a job that another request has begun.
+func writeEnd(w http.ResponseWriter, r *http.Request, req *request, door jobs.Door) error {
 	ctx, cancel := req.bound(r.Context())
 	defer cancel()
 	if req.Stream {
 		s := newEventStream(w, req.wanted, numbering{})
-		return s.end(a.explainWait(r.Context(), req.CallID, a.Run(ctx, req.Request, s.send)))
+		return s.end(explainWait(r.Context(), door, req.CallID, door(ctx, req.Request, s.send)))
 	}
 	req.Awaited = true
-	err = a.Run(ctx, req.Request, func(m driver.Message) error { return writeResult(w, m, req.wanted) })
-	return a.explainWait(r.Context(), req.CallID, err)
+	err := door(ctx, req.Request, func(m driver.Message) error { return writeResult(w, m, req.wanted) })
+	return explainWait(r.Context(), door, req.CallID, err)
 }
 
 // explainWait tells the deadline of a request that waits for a result from that of the call itself.
-func (a API) explainWait(ctx context.Context, id string, err error) error {
+func explainWait(ctx context.Context, door jobs.Door, id string, err error) error {
 	if errdefs.ReasonOf(err) != errdefs.Deadline {
 		return err
 	}
-	job, unknown := a.jobs().Look(ctx, id)
+	job, unknown := door.Look(ctx, id)
 	if unknown != nil || job.Phase == jobs.Failed {
 		return err
 	}
 	e := withStatus(err, http.StatusGatewayTimeout)
-	e.Message, e.Hint = "this request's time has passed, and the call goes on", "ask again; GET /v1/jobs/KEY answers without waiting"
+	e.Message, e.Hint = "this request's time has passed, and the call goes on", "ask again"
 	return e
 }
 

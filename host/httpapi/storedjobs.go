@@ -82,8 +82,7 @@ func (a API) acceptJob(w http.ResponseWriter, r *http.Request, request jobwire.R
 	if err := a.askJobs(r.Context(), request, &job); err != nil {
 		return err
 	}
-	w.Header().Set(headerJob, string(job.State))
-	sendState(w, http.StatusAccepted, addressOf(r, job.ID), storedJobOf(r, job))
+	sendState(w, r, http.StatusAccepted, job)
 	return nil
 }
 

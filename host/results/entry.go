@@ -74,8 +74,8 @@ func (e *Entry) tryPut(m driver.Message) (changed <-chan struct{}) {
 	}
 	for !e.hasRoom() {
 		e.unread = e.unread && len(e.readers) == 0
-		awaitsReader := len(e.readers) == 0 && !e.unread && !e.IsJob
-		if awaitsReader || slices.ContainsFunc(e.readers, func(r *Reader) bool { return r.next <= e.first }) {
+		awaitsReader := len(e.readers) == 0 && !e.unread
+		if !e.IsJob && (awaitsReader || slices.ContainsFunc(e.readers, func(r *Reader) bool { return r.next <= e.first })) {
 			return e.await()
 		}
 		e.size -= cost(e.chunks[0])
@@ -97,7 +97,8 @@ func (e *Entry) hasRoom() bool {
 		return e.size < window
 	}
 	missing := e.size + 1 - window - e.borrowed
-	if !e.table.jobRoom.take(ownerOf(e.ID), missing) {
+	if e.table.jobRoom.Add(-missing) < 0 {
+		e.table.jobRoom.Add(missing)
 		return false
 	}
 	e.borrowed += missing
@@ -107,7 +108,7 @@ func (e *Entry) hasRoom() bool {
 // giveBack returns what the entry has borrowed beyond so many bytes.
 func (e *Entry) giveBack(kept int64) {
 	if e.borrowed > kept {
-		e.table.jobRoom.giveBack(ownerOf(e.ID), e.borrowed-kept)
+		e.table.jobRoom.Add(e.borrowed - kept)
 		e.borrowed = kept
 	}
 }

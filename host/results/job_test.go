@@ -1,7 +1,6 @@
 package results_test
 
 import (
-	"strconv"
 	"testing"
 	"time"
 
@@ -42,17 +41,5 @@ func TestAJobThatDropsAChunkGivesItsRoomBack(t *testing.T) {
 	}
 	if _, chunks := table.Find("shop/long").Chunks(); len(chunks) != 1 {
 		t.Errorf("the long job holds %d chunks", len(chunks))
-	}
-}
-
-func TestOneCallersJobsLeaveRoomForOtherCallers(t *testing.T) {
-	t.Parallel()
-	table := results.NewTable(16 << 20)
-	defer table.Close()
-	for i := range 20 {
-		fillJob(t, table, "shop/"+strconv.Itoa(i), 3)
-	}
-	if fillJob(t, table, "shop/last", 3) || !fillJob(t, table, "ann/small", 3) {
-		t.Error("only the other caller's job fits")
 	}
 }

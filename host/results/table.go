@@ -17,7 +17,7 @@ type Table struct {
 	entries sync.Map // by id
 	named   atomic.Int64
 	room    atomic.Int64 // bytes
-	jobRoom jobRoom
+	jobRoom atomic.Int64 // the bytes that running jobs may hold beyond their windows
 }
 
 // Call describes an entry's call.
@@ -32,7 +32,7 @@ type Call struct {
 	Run        uint64        // is driver.Place.Run
 	FirstChunk uint64        // the number of the first chunk that its writer gives
 	TTL        time.Duration // for how long its end is kept
-	// IsJob says that the call never waits for a reader to come, and keeps its chunks for later readers.
+	// IsJob says that the call never waits for a reader, and keeps its chunks for later readers.
 	IsJob bool
 	// Cancel stops it when its last caller has left; nil: nothing runs.
 	Cancel func(cause error)
@@ -44,7 +44,8 @@ type Call struct {
 // NewTable makes a table that keeps so many bytes of ended calls. Of the calls beyond that, it
 // keeps only the fact that they have run.
 func NewTable(bytes int64) *Table {
-	t := &Table{jobRoom: jobRoom{free: bytes, held: map[string]int64{}}}
+	t := &Table{}
+	t.jobRoom.Store(bytes)
 	t.room.Store(bytes)
 	return t
 }

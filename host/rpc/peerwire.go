@@ -17,14 +17,14 @@ func peerCallOf(f driver.Forwarded) *snakepitv1.PeerCall {
 		Invocation: calls.ToWire(f.Request),
 		Stream:     f.Stream, Input: f.Input, Id: f.ID, From: f.From, Epoch: f.Epoch,
 		Ancestors: stringIDs(f.Ancestors), Callers: callersToWire(f.Callers), Digest: f.Digest, Identity: &f.Identity,
-		Job: string(f.Job), MaxJobs: f.MaxJobs,
+		Job: string(f.Job),
 	}
 }
 
 func forwardedOf(w *snakepitv1.PeerCall, payload []byte) driver.Forwarded {
 	r := calls.FromWire(w.GetInvocation(), payload)
 	r.Stream, r.Input = w.GetStream(), w.GetInput()
-	r.Job, r.MaxJobs = driver.JobAction(w.GetJob()), w.GetMaxJobs()
+	r.Job = driver.JobAction(w.GetJob())
 	r.Identity = identity.Unknown
 	if w != nil && w.Identity != nil {
 		r.Identity = w.GetIdentity()

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -80,12 +81,25 @@ func (s *Server) answerOrRelay(route Route, w http.ResponseWriter, r *http.Reque
 	case isSubscription(r):
 		carrier.LeaveRequest()
 		return s.answerUntil(carrier.Left(), route, w, r)
+	case strings.HasSuffix(route.Pattern, "/tools/{tool}") && r.Header.Get("Prefer") != "": // The call may become a stored job.
+		leave := sync.OnceFunc(carrier.LeaveRequest)
+		defer leave()
+		r = r.WithContext(context.WithValue(r.Context(), leaveStoreKey{}, leave))
 	case isCall(route, r):
 		carrier.LeaveRequest()
 	default:
 		defer carrier.LeaveRequest()
 	}
 	return s.answer(route, w, r)
+}
+
+type leaveStoreKey struct{}
+
+// LeaveStore says that a call's request needs this process's store of jobs no longer, so that no upgrade waits for it.
+func LeaveStore(ctx context.Context) {
+	if leave, isHeld := ctx.Value(leaveStoreKey{}).(func()); isHeld {
+		leave()
+	}
 }
 
 func (s *Server) answerUntil(end <-chan struct{}, route Route, w http.ResponseWriter, r *http.Request) error {

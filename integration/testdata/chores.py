@@ -65,3 +65,15 @@ def chain(ctx: Context, step: int) -> None:
 @tool
 def last_step(ctx: Context) -> int:
     return ctx.session.memory.get("step", 0)
+
+
+@tool(idempotent=True)
+def flaky(path: str) -> Iterator[str]:
+    """The first attempt fails once the file is there."""
+    if Path(path).exists():
+        yield from ("second", "end")
+        return
+    yield "first"
+    while not Path(path).exists():
+        time.sleep(0.01)
+    raise ValueError("once")

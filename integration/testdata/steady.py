@@ -67,3 +67,8 @@ def lookup(ctx: Context) -> int:
 def large() -> bytes:
     time.sleep(0.15)
     return bytes(8 << 20)
+
+
+@tool
+def length(text: str) -> int:
+    return len(text)

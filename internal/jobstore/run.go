@@ -9,10 +9,8 @@ import (
 
 // Run is one attempt of a job, as a node holds it.
 type Run struct {
-	Job  jobwire.Job
-	Call []byte
-	// Attempt is unique, and changes only when an outcome is stored. So it can name the call.
-	Attempt string
+	Job     jobwire.Job
+	Call    []byte
 	Timeout time.Duration // zero: the plan has none
 	// Lost is when a node got this attempt and then was lost, by Store.Now; zero: no node may have begun it.
 	Lost time.Time

@@ -43,7 +43,11 @@ type Config struct {
 	Limits func() map[string]int
 	// Run makes one attempt. ctx ends with Store.Run.
 	Run func(ctx context.Context, run Run) Outcome
-	Log hclog.Logger
+	// Release says that an attempt's outcome is stored, and that no other node has held the attempt. So none asks for its call again.
+	Release func(ctx context.Context, attempt string)
+	// Refusal says why no job of a tool should start now, with RetryAfter; nil: they may. It doesn't block.
+	Refusal func(pool, tool string) error
+	Log     hclog.Logger
 }
 
 // Store keeps jobs, and hands each to Config.Run in its turn. It's safe for concurrent use.
@@ -55,7 +59,7 @@ type Store interface {
 	// SetPaused keeps further jobs from starting on all nodes, or lets them.
 	SetPaused(ctx context.Context, paused bool) error
 	Summary(ctx context.Context) (jobwire.Summary, error)
-	// IsWithdrawn reports whether the job of a Run.Attempt was replaced, cancelled or paused since. It's false if the store can't tell.
+	// IsWithdrawn reports whether the job of a jobwire.Job.Run was replaced, cancelled or paused since. It's false if the store can't tell.
 	IsWithdrawn(ctx context.Context, attempt string) bool
 	// Now returns the time of the database, which all times of jobs are of. It doesn't block.
 	Now() time.Time
@@ -72,8 +76,9 @@ type Jobs interface {
 	// Prepare checks a job as Submit does, for a program's own transaction.
 	Prepare(ctx context.Context, job New) (jobwire.Prepared, error)
 	Get(ctx context.Context, id string) (jobwire.Job, error)
-	// Await blocks until a job has an outcome, and returns its result or its error.
-	Await(ctx context.Context, id string, onProgress func(jobwire.Progress)) ([]byte, error)
+	// Await blocks until a job has an outcome, and returns its result or its error. It calls see with the job at each look, also
+	// at the last, and ends with its error.
+	Await(ctx context.Context, id string, see func(jobwire.Job) error) ([]byte, error)
 	Cancel(ctx context.Context, id string) (jobwire.Job, error)
 	// CancelAll gives the unfinished jobs that fit a filter the error why, and counts them.
 	CancelAll(ctx context.Context, filter Filter, why error) (int64, error)
@@ -92,6 +97,7 @@ type New struct {
 	Call   []byte // becomes Run.Call
 	// IsDeclared says that the result will have only the fields that its tool declares.
 	IsDeclared bool
+	Yields     bool // the tool gives chunks
 	// SessionLeft is how long the job's session lives without a call from now, and SessionTTL from a run; zero: for ever.
 	SessionLeft, SessionTTL time.Duration
 }

@@ -20,6 +20,9 @@ type Op string
 const (
 	// Submit stores Request.Job, and answers with a [Job] once that is on disk. Without an ID the host makes one.
 	Submit Op = "submit"
+	// Defer is Submit for a call that its door can make instead. It stores nothing, and answers with a [Job] without an ID,
+	// if the host has no store or a call has the id.
+	Defer Op = "defer"
 	// Prepare checks Request.Job as Submit does, stores nothing, and answers with a [Prepared].
 	Prepare Op = "prepare"
 	// Get answers with a [Job].
@@ -83,7 +86,7 @@ type Submission struct {
 	Nonce string `json:"nonce,omitempty"`
 }
 
-// State says how far a job has come. The words are those of the jobs that Prefer: respond-async starts.
+// State says how far a job has come.
 type State string
 
 // The states. A job for later, and a repeating job between two runs, is queued.
@@ -111,12 +114,17 @@ type Job struct {
 	Every    int64  `json:"every_us,omitempty"`
 	Cron     string `json:"cron,omitempty"`
 	Zone     string `json:"zone,omitempty"`
+	Digest   uint64 `json:"digest,omitempty"` // is equal for equal calls
 
 	IsStopping bool      `json:"stopping,omitempty"` // it's cancelled, and its tool hasn't stopped yet
 	Progress   *Progress `json:"progress,omitempty"` // of a running job
 	Error      *Failure  `json:"error,omitempty"`    // of its latest attempt, or the refusal that it waits after
 
-	IsDeclared bool `json:"-" msgpack:"-"` // its submitter has asked for declared fields; no answer has it
+	// No answer has these.
+	IsDeclared bool   `json:"-" msgpack:"-"` // its submitter has asked for declared fields
+	Yields     bool   `json:"-" msgpack:"-"` // its result is a list of chunks
+	Run        string `json:"-" msgpack:"-"` // is unique, changes only when an outcome is stored, and so names the attempt's call
+	OutcomeOf  string `json:"-" msgpack:"-"` // the Run whose outcome the job has; empty: it has none
 }
 
 // Progress is the latest report of a running job.

@@ -90,6 +90,8 @@ type ClaimReader interface {
 	Covers(time.Duration) bool
 	// Find returns the claim of an id, as far as this node has heard.
 	Find(ClaimKey) Claim
+	// Count is the number of all nodes' claims.
+	Count() int
 }
 
 // ClaimWriter reaches a majority of the nodes. Requests that are made at the same time share one write.
@@ -103,13 +105,13 @@ type ClaimWriter interface {
 	// Release frees an id whose claim has that ticket, and blocks until that is written or has failed.
 	// A release that has failed is repeated.
 	Release(ctx context.Context, key ClaimKey, ticket uint64) error
-	// Shorten lets a claim expire after life. It doesn't block, and is written with the next claims.
+	// Shorten lets a claim expire after life, or with zero at once. It doesn't block, and is written with the next claims.
 	Shorten(key ClaimKey, ticket uint64, life time.Duration)
 	// Flush writes what Shorten has left, and blocks until that is done or has failed.
 	Flush(context.Context)
 }
 
-// TooManyClaims refuses a new id. No id is forgotten early, since its call could then run twice.
+// TooManyClaims refuses a new id. No caller's id is forgotten early, since its call could then run twice.
 func TooManyClaims(limit int) error {
 	e := errdefs.New(errdefs.RateLimited, "%d calls are remembered by their ids already; this call hasn't run", limit)
 	e.Hint = "try again later, raise the knob max_call_ids, or lower the knob result_ttl"

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -68,8 +69,10 @@ func (c *Call) Args(out any) error { return snakepit.DecodeArgs(c.from.Request()
 // cancelled. A caller that takes no chunks gets a list of all of them at the end.
 func (c *Call) Send(ctx context.Context, chunk any) error {
 	c.gathered = true
-	if !c.from.Request().Stream {
+	if c.gathers() {
 		c.list = append(c.list, chunk)
+	}
+	if !c.from.Request().Stream {
 		return ctx.Err()
 	}
 	payload, err := values.Encode(chunk)
@@ -125,10 +128,16 @@ func (c *Call) Host(ctx context.Context, tool string, in, out any) error {
 	}
 }
 
-// result is what the call ends with: nothing where chunks were sent.
+// gathers reports whether the result is the list of the chunks.
+func (c *Call) gathers() bool {
+	_, isAsked := c.from.Request().Metadata[driver.GatherKey]
+	return isAsked || !c.from.Request().Stream
+}
+
+// result is what the call ends with: nothing where chunks were only sent.
 func (c *Call) result(value any, stream bool) ([]byte, error) {
 	if c.gathered || stream {
-		if c.from.Request().Stream {
+		if !c.gathers() {
 			return nil, nil
 		}
 		value = append([]any{}, c.list...) // never nil: no chunks are an empty list

@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -54,7 +55,7 @@ func (s *workerServer) Describe(ctx context.Context, _ *snakepitv1.DescribeReque
 		capabilities = append(capabilities, "lane/local")
 	}
 	capabilities = append(capabilities, s.capabilities...)
-	capabilities = append(capabilities, "marks_runs")
+	capabilities = append(capabilities, "marks_runs", driver.GathersStreams)
 	return &snakepitv1.DescribeResponse{
 		Adapter: s.name, Tools: described(s.tools), SdkVersion: version(), Runtime: "go",
 		RuntimeVersion: strings.TrimPrefix(runtime.Version(), "go"), Slots: uint32(s.slots), //nolint:gosec // at most 1024

@@ -88,7 +88,11 @@ func (w *ClaimWriter) Release(ctx context.Context, key replicated.ClaimKey, tick
 
 // Shorten implements replicated.ClaimWriter.
 func (w *ClaimWriter) Shorten(key replicated.ClaimKey, ticket uint64, life time.Duration) {
-	w.endLater(&snakepitv1.EndClaim{Key: key[:], Ticket: ticket, Seconds: seconds(life)})
+	end := &snakepitv1.EndClaim{Key: key[:], Ticket: ticket}
+	if life > 0 {
+		end.Seconds = seconds(life)
+	}
+	w.endLater(end)
 }
 
 // seconds rounds up, to at least one.

@@ -39,11 +39,7 @@ func (t *Table) collect(ctx context.Context, left leftCall) {
 		kept.Chunks = slices.Concat(t.inherit(&whole), kept.GetChunks())
 		kept.FirstChunk = whole.FirstChunk
 	}
-	add := t.kept.Add
-	if whole.IsJob {
-		add = t.kept.AddForJob
-	}
-	keep := func() bool { return add(key, kept, time.Until(left.until)) }
+	keep := func() bool { return t.kept.Add(key, kept, time.Until(left.until)) }
 	isOwnEnd := ctx.Err() == nil && !calls.Interrupted(err)
 	switch {
 	case isOwnEnd && err == nil && left.doubt != nil: // Other nodes, the disk and the next host take a kept result for final.

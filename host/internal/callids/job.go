@@ -31,52 +31,8 @@ const (
 	refused          // the id was freed first
 )
 
-// jobCounts has the number of unfinished jobs of each caller that has any.
-type jobCounts struct {
-	mu       sync.Mutex // guards byCaller
-	byCaller map[string]int64
-}
-
-// add counts a job until remove, or fails with rate_limited.
-func (c *jobCounts) add(r driver.Request) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if r.MaxJobs > 0 && c.byCaller[r.Caller] >= r.MaxJobs {
-		e := errdefs.New(errdefs.RateLimited, "the caller has %d unfinished jobs on this node; this job wasn't started", r.MaxJobs)
-		e.Hint = "wait for a job or cancel it; `snakepit token create --max-requests` sets a token's limit"
-		return e
-	}
-	if c.byCaller == nil {
-		c.byCaller = map[string]int64{}
-	}
-	c.byCaller[r.Caller]++
-	return nil
-}
-
-// count is add for a job that another host has accepted, and that no limit refuses.
-func (c *jobCounts) count(r driver.Request) {
-	r.MaxJobs = 0
-	_ = c.add(r)
-}
-
-func (c *jobCounts) remove(r driver.Request) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.byCaller[r.Caller]--
-	if c.byCaller[r.Caller] == 0 {
-		delete(c.byCaller, r.Caller)
-	}
-}
-
 // Jobs counts the unfinished jobs on this node.
-func (t *Table) Jobs() (all int) {
-	t.jobs.mu.Lock()
-	defer t.jobs.mu.Unlock()
-	for _, count := range t.jobs.byCaller {
-		all += int(count)
-	}
-	return all
-}
+func (t *Table) Jobs() int { return int(t.jobs.Load()) }
 
 // CheckJob refuses an operation on a job while a node may ignore it.
 func (t *Table) CheckJob(op calls.Op) error {
@@ -109,12 +65,9 @@ func (l *lookup) startJob(a admission) (Reading, error) {
 
 // admitJob counts a new job and its arguments, or fails with rate_limited.
 func (t *Table) admitJob(r driver.Request) error {
-	if err := t.jobs.add(r); err != nil {
-		return err
-	}
 	err := t.waiting.take(r)
-	if err != nil {
-		t.jobs.remove(r)
+	if err == nil {
+		t.jobs.Add(1)
 	}
 	return err
 }
@@ -123,7 +76,7 @@ func (t *Table) admitJob(r driver.Request) error {
 func (t *Table) inheritJob(a admission) {
 	a.run.answer.Store(accepted)
 	a.reading.Cancel(context.Canceled) // Nobody reads here.
-	t.jobs.count(a.run.Request)
+	t.jobs.Add(1)
 	t.waiting.count(a.run.Request)
 }
 
@@ -136,7 +89,7 @@ func (l *lookup) queueJob(run *namedRun) <-chan struct{} {
 }
 
 func (l *lookup) runJob(run *namedRun, notePlaced func()) {
-	defer l.jobs.remove(run.Request)
+	defer l.jobs.Add(-1)
 	call, err := l.Start(sessions.WhenPlaced(run.ctx, notePlaced), run.Detached)
 	notePlaced()
 	if err != nil {
@@ -206,7 +159,7 @@ func (l *lookup) stateOfEntry(e *results.Entry) jobs.State {
 // actOnKept answers an operation on a job for a call that has ended.
 func (l *lookup) actOnKept(kept *keptresults.Result) Reading {
 	if l.op == calls.MarkDelivered {
-		l.kept.MarkDelivered(l.key)
+		l.markDelivered(l.Request.CallID, l.key)
 	}
 	return l.answerWith(l.stateOfKept(kept))
 }

@@ -12,7 +12,7 @@ import (
 // decoded, so each step copies the jobs' arguments only once.
 type Passed struct {
 	Jobs []QueuedJob
-	// Delivered are the kept results that may give way to those of jobs.
+	// Delivered are the kept results that may give way to others.
 	Delivered []replicated.ClaimKey
 }
 

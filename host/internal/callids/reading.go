@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/results"
 	"github.com/snakepit-go/snakepit/internal/calls"
@@ -54,7 +55,7 @@ func (l *lookup) readHere() (Reading, error) {
 		if l.op.GivesState() {
 			return l.actOnEntry(e), nil
 		}
-		reading.Tool, reading.Running = e.Tool, l.follower(e, e.Read(l.Request.Skip, l.op.Owns()))
+		reading.Tool, reading.Running = e.Tool, l.follower(e, e.Read(l.skip(), l.op.Owns()))
 		reading.Place.Run = e.Run
 	} else if kept := l.kept.Find(l.key); kept != nil && !l.isReplaced(kept.GetRun()) {
 		if l.op == calls.MarkDelivered && kept.GetCopy() { // The room is that of the result's own node.
@@ -66,7 +67,7 @@ func (l *lookup) readHere() (Reading, error) {
 		if l.op.GivesState() {
 			return l.actOnKept(kept), nil
 		}
-		reading.Tool, reading.Running = kept.GetTool(), newReplay(kept, l.Request.Skip)
+		reading.Tool, reading.Running = kept.GetTool(), newReplay(kept, l.skip())
 		reading.Place.Run = kept.GetRun()
 	}
 	return reading, nil
@@ -106,7 +107,7 @@ func (l *lookup) compare(first *keptresults.Result) error {
 	if l.op.GivesState() { // the state says how the result is read
 		return nil
 	}
-	if err := l.checkFields(first); err != nil {
+	if err := l.checkFields(first); err != nil || jobs.IsRunID(r.CallID) { // An attempt is read in both ways.
 		return err
 	}
 	return l.compareReading(first)

@@ -95,7 +95,7 @@ func (t *Table) resumeRunning(left leftCall, g *pool.Grant) {
 		resumed.released()
 		return
 	}
-	uncount := t.countInherited(&detached.Request)
+	uncount := t.countInherited(call.ID)
 	earlier := t.inherit(&call)
 	e, end := t.addRunning(call, detached, g.Worker())
 	t.engine.Go(func() {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
-	"github.com/snakepit-go/snakepit/host/internal/keptresults"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/results"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/replicated"
@@ -57,7 +57,7 @@ func (l *lookup) addRun(ticket uint64) (admission, error) {
 		return admission{}, unknown("a worker of a lost node has a call with this id; repeat the id for its result")
 	}
 	l.Note(r.CallID)
-	reader := run.entry.Read(0, l.op.Owns())
+	reader := run.entry.Read(l.skip(), l.op.Owns())
 	reader.EndsWithCall = true
 	reading := Reading{Running: l.follower(run.entry, reader), Tool: r.Tool, patientUntil: l.Deadline.Add(l.cfg.DeadlineMargin)}
 	return admission{reading: reading, run: run}, nil
@@ -81,6 +81,7 @@ func ownCopy(r driver.Request) driver.Request {
 func (r *namedRun) add(call results.Call) (added bool) {
 	t := r.table
 	call.TTL, call.Cancel = t.cfg.ResultTTL, r.lastCallerLeft
+	call.IsJob = call.IsJob || jobs.IsRunID(call.ID)
 	if _, isTaken := t.runs.LoadOrStore(call.ID, r); isTaken {
 		return false
 	}
@@ -221,28 +222,20 @@ func (r *namedRun) keep(result []byte, err error) {
 		err = &e
 	}
 	t, kept := r.table, describe(r.entry.Call)
-	kept.FirstChunk, kept.Chunks = r.entry.Chunks()
+	if !jobs.IsRunID(r.entry.ID) { // The result of a stored job's attempt has its chunks.
+		kept.FirstChunk, kept.Chunks = r.entry.Chunks()
+	}
 	kept.Result, kept.Error = result, errdefs.ToProto(forRepeats(err))
 	if err != nil && r.isQueued.Load() { // a job has ended in its queue
 		kept.Error.NotBegun = errdefs.ReasonOf(err) == errdefs.Cancelled && !errdefs.MayHaveRun(err)
 	}
-	fits := r.store(kept)
+	fits := t.kept.Add(r.key, kept, t.cfg.ResultTTL)
 	t.shorten(r.key, r.ticket, t.cfg.ResultTTL)
 	r.remove()
 	if fits || r.entry.Claimed() {
 		r.entry.Forget()
 	}
 	r.entry.End(result, err)
-}
-
-// store adds the run's end to the kept results, and reports whether it fits. Only a job's end makes room,
-// because no caller waits for it.
-func (r *namedRun) store(kept *keptresults.Result) (fits bool) {
-	t := r.table
-	if r.isJob() {
-		return t.kept.AddForJob(r.key, kept, t.cfg.ResultTTL)
-	}
-	return t.kept.Add(r.key, kept, t.cfg.ResultTTL)
 }
 
 // forRepeats is the error that later callers of an id get for the first call's.

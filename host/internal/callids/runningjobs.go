@@ -7,7 +7,6 @@ import (
 
 // Backlog has the chunks that a running job has given. Its worker keeps only the latest for the next host.
 type Backlog struct {
-	Caller string // for whose limit the job counts
 	First  uint64
 	Chunks [][]byte
 }
@@ -18,23 +17,20 @@ func (r *namedRun) passRunning() {
 	if !r.isJob() || !passed.wanted.Load() {
 		return
 	}
-	job := QueuedJob{Request: driver.Request{CallID: r.Request.CallID}, Running: &Backlog{Caller: r.Request.Caller}}
+	job := QueuedJob{Request: driver.Request{CallID: r.Request.CallID}, Running: &Backlog{}}
 	job.Running.First, job.Running.Chunks = r.entry.Chunks()
 	passed.mu.Lock()
 	defer passed.mu.Unlock()
 	passed.all = append(passed.all, job)
 }
 
-// countInherited counts a running job of the last host for its caller, until uncount is called.
-func (t *Table) countInherited(r *driver.Request) (uncount func()) {
-	found, _ := t.backlogs.Load(r.CallID)
-	backlog, isJob := found.(*Backlog)
-	if !isJob {
+// countInherited counts a running job of the last host, until uncount is called.
+func (t *Table) countInherited(id string) (uncount func()) {
+	if _, isJob := t.backlogs.Load(id); !isJob {
 		return func() {}
 	}
-	r.Caller = backlog.Caller
-	t.jobs.count(*r)
-	return func() { t.jobs.remove(*r) }
+	t.jobs.Add(1)
+	return func() { t.jobs.Add(-1) }
 }
 
 // inherit marks a worker's kept call as a job if the last host has said so. It returns the chunks that the

@@ -52,7 +52,7 @@ type Table struct {
 	running  *sessions.ResumedCalls
 	joining  sessions.ResumedCalls // those of them that have yet to join their turn
 	quick    quickTools
-	jobs     jobCounts
+	jobs     atomic.Int64 // the unfinished ones
 	waiting  jobBytes
 	passed   passedJobs
 	arrivals arrivals
@@ -113,7 +113,7 @@ func (t *Table) Has(ctx context.Context, id string) (bool, error) {
 // record puts the chunks that recv gives into an entry, and returns the call's end.
 func (t *Table) record(ctx context.Context, e *results.Entry, recv func(context.Context) (driver.Message, error)) ([]byte, error) {
 	putting := ctx
-	if e.Stream { // only chunks wait for readers
+	if e.Stream { // only a stream waits for readers
 		var cancel context.CancelFunc
 		putting, cancel = t.engine.UntilStopping(ctx)
 		defer cancel()

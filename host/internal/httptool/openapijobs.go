@@ -84,7 +84,7 @@ func jobSchema() object {
 		"progress": object{"type": "object", "properties": object{"done": number, "total": number, "message": text}},
 
 		"pool": text, "session": text, "caller": text, "cron": text, "zone": text,
-		"created_at": timeSchema("When the stored job was submitted."),
+		"created_at": timeSchema("When it was submitted."),
 		"due_at":     timeSchema("When its present or next run is due."),
 		"ended_at":   timeSchema("When it ended."),
 		"attempt":    described("integer", "How many attempts have ended, of this repetition."),

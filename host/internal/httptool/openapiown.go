@@ -22,7 +22,7 @@ func callHeaders() []object {
 func idHeaders() []object {
 	return []object{
 		header("Idempotency-Key", "A call that repeats it gets the first one's result.", object{"type": "string"}),
-		header("Prefer", "With respond-async, the call is a job, and the answer has its address.", object{"type": "string"}),
+		header("Prefer", "With respond-async, the call is stored as a job if the host can store it, and the answer has its address.", object{"type": "string"}),
 	}
 }
 
@@ -39,12 +39,10 @@ func ownPaths() object {
 	id := object{"name": "id", "in": "path", "required": true, "schema": object{"type": "string", "minLength": 1}}
 	wait := header("Prefer", "With wait=N, the request waits up to N seconds for the job's end.", object{"type": "string"})
 	result := object{"description": "The job's result.", "content": object{typeJSON: object{"schema": object{}}, "*/*": object{"schema": binary()}}}
-	// A generated client would have to pass the first parameter in a query, so the cancel doesn't list this one.
-	stored := inQuery("stored", "Only a stored job is meant, also if a call has the same id.", object{"type": "boolean"})
 	job := object{
 		"get": object{
 			"operationId": "snakepit.get_job", "tags": []string{"jobs"}, "summary": "Gives a job's state, and after its end its result or error.",
-			"parameters": []object{id, wait, acceptJSON(), stored},
+			"parameters": []object{id, wait, acceptJSON()},
 			"responses":  object{"200": result, "202": jobResponse("The job hasn't ended."), "default": problemResponse()},
 		},
 		"delete": object{

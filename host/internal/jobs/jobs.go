@@ -1,6 +1,5 @@
-// Package jobs lets a door start a call without waiting for it, ask for its state, and cancel it. A job
-// is a named call, so every node finds it by its id.
-// Package callids runs jobs.
+// Package jobs lets a door ask for a job's state, read it and cancel it. A job is a stored one, or the named call of an MCP
+// task, which package callids runs.
 package jobs
 
 import (
@@ -102,7 +101,7 @@ func (run Door) Read(ctx context.Context, job State, skip uint64, each func(driv
 	return run(ctx, r, each)
 }
 
-// MarkDelivered says that a job's caller has got its whole result, which may then give way to other jobs'
+// MarkDelivered says that a job's caller has got its whole result, which may then give way to other
 // results. Read doesn't say so, because doors also read in order to wait. If this fails, the result stays.
 func (run Door) MarkDelivered(ctx context.Context, id string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markTimeout)

@@ -32,8 +32,8 @@ type Stored interface {
 	EndSession(ctx context.Context, id driver.SessionID)
 }
 
-// Reader blocks until it has the answer to an operation.
-type Reader func(ctx context.Context, onProgress func(driver.Progress)) ([]byte, error)
+// Reader blocks until it has the answer to an operation. It passes progress and chunks to each, whose error ends it.
+type Reader func(ctx context.Context, each func(driver.Message) error) ([]byte, error)
 
 // Target is what a request would run.
 type Target struct {
@@ -52,6 +52,8 @@ type Lookups struct {
 	Session func(ctx context.Context, id driver.SessionID) (driver.Session, error)
 	// Shares describes each pool that has had a worker.
 	Shares func() map[string]Share
+	// KnowsCall and MarkDelivered are those of callids.Table.
+	KnowsCall, MarkDelivered func(id string) bool
 }
 
 // Share is the room for stored jobs in one pool.

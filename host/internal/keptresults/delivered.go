@@ -1,21 +1,12 @@
 package keptresults
 
 import (
-	"time"
-
 	"google.golang.org/protobuf/proto"
 
 	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
-// AddForJob is Add for a result that no caller waits for. If it doesn't fit, results that were delivered
-// give way, in the order of their delivery. Their ids stay used. None gives way in vain.
-func (s *Store) AddForJob(key replicated.ClaimKey, r *Result, keep time.Duration) (fits bool) {
-	const makesRoom = true
-	return s.add(key, r, keep, makesRoom)
-}
-
-// MarkDelivered says that a caller has got a result, which may give way to a job's from now on.
+// MarkDelivered says that a caller has got a result, which may give way to others from now on.
 func (s *Store) MarkDelivered(key replicated.ClaimKey) {
 	if s.markDelivered(key) {
 		s.journal.Load().addDelivery(key, s.Expiry(key))

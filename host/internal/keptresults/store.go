@@ -71,10 +71,11 @@ func New(bytes int64) *Store {
 	return s
 }
 
-// Add keeps a result for a time, in place of an earlier one. If the result doesn't fit, Add
-// reports false, and keeps only the fact that the call has run. Of a copy it then keeps nothing.
+// Add keeps a result for a time, in place of an earlier one. Results that were delivered give way to it, in the order of
+// their delivery, and never in vain; their ids stay used. If it still doesn't fit, Add reports false, and keeps only the fact that
+// the call has run. Of a copy it then keeps nothing.
 func (s *Store) Add(key replicated.ClaimKey, r *Result, keep time.Duration) (fits bool) {
-	const makesRoom = false
+	makesRoom := !r.GetCopy() && !r.GetDropped()
 	return s.add(key, r, keep, makesRoom)
 }
 
@@ -194,6 +195,20 @@ func (s *Store) find(key replicated.ClaimKey) (r row, isKept bool) {
 func (s *Store) Has(key replicated.ClaimKey) bool {
 	_, isKept := s.find(key)
 	return isKept
+}
+
+// HasOwn is Has for a result that is no copy.
+func (s *Store) HasOwn(key replicated.ClaimKey) bool {
+	r, isKept := s.find(key)
+	return isKept && !r.isCopy
+}
+
+// Remove forgets a result before its time.
+func (s *Store) Remove(key replicated.ClaimKey) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.release(s.rows[key])
+	delete(s.rows, key)
 }
 
 // Find returns a copy of a result, or nil.

@@ -115,7 +115,7 @@ func TestJournalDoesNotGrowWithResultsThatHaveGivenWay(t *testing.T) {
 		running.Go(func() { journal.Run(ctx) })
 		for i := range count {
 			key := replicated.ClaimKeyOf(strconv.Itoa(i))
-			s.AddForJob(key, &keptresults.Result{Result: make([]byte, size)}, time.Hour)
+			s.Add(key, &keptresults.Result{Result: make([]byte, size)}, time.Hour)
 			s.MarkDelivered(key)
 			synctest.Wait()
 		}
@@ -138,7 +138,7 @@ func TestDeliveredResultsStillGiveWayAfterARestart(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	addJob := func(s *keptresults.Store, id string) bool {
-		return s.AddForJob(replicated.ClaimKeyOf(id), &keptresults.Result{Result: []byte(id)}, time.Hour)
+		return s.Add(replicated.ClaimKeyOf(id), &keptresults.Result{Result: []byte(id)}, time.Hour)
 	}
 	for _, isOrderly := range []bool{true, false} {
 		dir := t.TempDir()
@@ -182,7 +182,7 @@ func TestJournalOfAHostThatKeepsCrashingStaysSmall(t *testing.T) {
 			running.Go(func() { journal.Run(ctx) })
 			for i := range 4 {
 				key := replicated.ClaimKeyOf(strconv.Itoa(4*start + i))
-				if !s.AddForJob(key, &keptresults.Result{Result: make([]byte, size)}, time.Hour) {
+				if !s.Add(key, &keptresults.Result{Result: make([]byte, size)}, time.Hour) {
 					t.Fatalf("start %d has no room for result %d", start, i)
 				}
 				s.MarkDelivered(key)
@@ -213,20 +213,20 @@ func TestResultOfALaterRunReplacesThatOfAnEarlierOne(t *testing.T) {
 	}
 }
 
-func TestDeliveredResultsGiveWayOnlyToAJobAndNeverInVain(t *testing.T) {
+func TestDeliveredResultsGiveWayButNeverInVain(t *testing.T) {
 	t.Parallel()
 	s := keptresults.New(9)
 	defer s.Stop()
 	addJob := func(id string) bool {
-		return s.AddForJob(replicated.ClaimKeyOf(id), &keptresults.Result{Result: []byte(id)}, time.Hour)
+		return s.Add(replicated.ClaimKeyOf(id), &keptresults.Result{Result: []byte(id)}, time.Hour)
 	}
 	for _, id := range []string{"one", "two", "six"} {
 		add(s, id, time.Hour)
 	}
 	s.MarkDelivered(replicated.ClaimKeyOf("two"))
 	s.MarkDelivered(replicated.ClaimKeyOf("one"))
-	if add(s, "ten", time.Hour) || addJob("too long") || !has(s, "one") || !has(s, "two") {
-		t.Error("a result has given way to a plain call's, or in vain")
+	if addJob("too long") || !has(s, "one") || !has(s, "two") {
+		t.Error("a result has given way in vain")
 	}
 	if !addJob("job") || !s.Find(replicated.ClaimKeyOf("two")).GetDropped() || !has(s, "one") || !has(s, "six") || s.Room() != 0 {
 		t.Error("want the result that was delivered first to give way, and its id to stay")

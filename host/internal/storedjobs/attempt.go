@@ -3,6 +3,8 @@ package storedjobs
 import (
 	"cmp"
 	"context"
+	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -34,7 +36,7 @@ func (l *Layer) attempt(ctx context.Context, run jobstore.Run) jobstore.Outcome 
 	if err != nil {
 		return jobstore.Outcome{Verdict: jobstore.Revoked, Err: err}
 	}
-	end := l.shares.hold(run.Job, jobs.RunID(run.Attempt))
+	end := l.shares.hold(run.Job, jobs.RunID(run.Job.Run))
 	began := time.Now()
 	var o jobstore.Outcome
 	if run.Lost.IsZero() {
@@ -42,7 +44,7 @@ func (l *Layer) attempt(ctx context.Context, run jobstore.Run) jobstore.Outcome 
 	} else {
 		o = l.join(ctx, run, call)
 	}
-	l.crashes.note(run.Job, began, o)
+	l.pauses.note(run.Job, began, o)
 	end(o.Verdict != jobstore.NotBegun)
 	if o.Verdict == jobstore.NotBegun && o.Err != nil {
 		sleep.For(ctx, refusalPause)
@@ -58,6 +60,23 @@ func (l *Layer) attempt(ctx context.Context, run jobstore.Run) jobstore.Outcome 
 	return o
 }
 
+// release is jobstore.Config.Release. If it fails, the call's id and result stay until result_ttl.
+func (l *Layer) release(ctx context.Context, attempt string) {
+	if id := jobs.RunID(attempt); !l.lookups.MarkDelivered(id) && l.lookups.KnowsCall(id) {
+		jobs.Door(l.runCall).MarkDelivered(ctx, id)
+	}
+}
+
+// runCall is a jobs.Door with the host's own rights.
+func (l *Layer) runCall(ctx context.Context, r driver.Request, each func(driver.Message) error) error {
+	c, err := l.cfg.Engine.Open(ctx, r)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return calls.ReadEach(ctx, c, each)
+}
+
 // start makes the attempt's call. Its id keeps it from running twice, if a node that was taken for lost makes it too.
 func (l *Layer) start(ctx context.Context, run jobstore.Run, call storedCall) jobstore.Outcome {
 	if pool.IsDone(run.Stop) || !l.cfg.MayStart() {
@@ -66,11 +85,11 @@ func (l *Layer) start(ctx context.Context, run jobstore.Run, call storedCall) jo
 	if o := l.checkCaller(run.Job, call); o.Err != nil {
 		return o
 	}
-	if err := l.crashes.refuse(run.Job); err != nil {
+	if err := l.pauses.refusal(run.Job.Pool, run.Job.Tool); err != nil {
 		return jobstore.Outcome{Verdict: jobstore.NotBegun, Err: err}
 	}
 	r := call.request()
-	r.CallID, r.Named, r.Resumable = jobs.RunID(run.Attempt), true, true
+	r.CallID, r.Named, r.Resumable = jobs.RunID(run.Job.Run), true, true
 	if err := l.checkSession(ctx, &r, call); err != nil {
 		return jobstore.Outcome{Verdict: jobstore.Revoked, Err: err}
 	}
@@ -81,7 +100,7 @@ func (l *Layer) start(ctx context.Context, run jobstore.Run, call storedCall) jo
 // join reads the call of a lost node, and never starts it. Without such a call the attempt hasn't begun, unless the engine
 // may have forgotten its id by now.
 func (l *Layer) join(ctx context.Context, run jobstore.Run, call storedCall) jobstore.Outcome {
-	r := calls.Ask(calls.Fetch, jobs.RunID(run.Attempt))
+	r := calls.Ask(calls.Fetch, jobs.RunID(run.Job.Run))
 	r.Resumable = true
 	defer l.shares.occupy(run.Job.Pool, r.CallID)()
 	result, err := l.call(ctx, r, cmp.Or(run.Timeout, l.cfg.Timeout)+joinMargin, run)
@@ -132,10 +151,7 @@ func (l *Layer) cancelAtStop(ctx context.Context, id string, stop <-chan struct{
 		return
 	}
 	for {
-		if c, err := l.cfg.Engine.Open(ctx, calls.Ask(calls.Cancel, id)); err == nil {
-			_, _ = calls.ReadResult(ctx, c, nil)
-			c.Close()
-		}
+		_, _ = jobs.Door(l.runCall).Cancel(ctx, id)
 		if !sleep.For(ctx, cancelRetry) {
 			return
 		}
@@ -181,6 +197,8 @@ func judge(ctx context.Context, result []byte, err error) jobstore.Outcome {
 	o := jobstore.Outcome{Err: err}
 	isMissing := e.Reason == errdefs.ToolNotFound || e.Reason == errdefs.PoolNotFound // A deploy or a client may bring it back.
 	switch {
+	case e.Ran && needsCorrection(err):
+		o.Verdict = jobstore.Rejected
 	case e.Ran:
 	case !e.MayHaveRun && (calls.Refused(err) || isMissing):
 		o.Verdict = jobstore.NotBegun
@@ -194,6 +212,12 @@ func judge(ctx context.Context, result []byte, err error) jobstore.Outcome {
 		o.Verdict = jobstore.Rejected
 	}
 	return o
+}
+
+// needsCorrection reports whether an error's class says that the same call would fail again.
+func needsCorrection(err error) bool {
+	classes := []error{errdefs.ErrNotFound, errdefs.ErrInvalid, errdefs.ErrExists, errdefs.ErrDenied}
+	return slices.ContainsFunc(classes, func(class error) bool { return errors.Is(err, class) })
 }
 
 func errUnknown() error {

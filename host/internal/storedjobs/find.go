@@ -31,22 +31,26 @@ func (l *Layer) Find(ctx context.Context, r driver.Request) (jobs.Reader, error)
 	}
 	if op.GivesState() {
 		job.Error = l.failureFor(r.Identity, job)
-		return func(context.Context, func(driver.Progress)) ([]byte, error) { return stateOf(job).Encode(), nil }, nil
+		return func(context.Context, func(driver.Message) error) ([]byte, error) { return stateOf(job).Encode(), nil }, nil
 	}
 	isWhole := job.Caller == "" && !job.IsDeclared
 	isRefused := isWhole && identity.Decode(r.Identity).HasRole() && callids.DeclaresFields(l.cfg.Engine.Tools(""), job.Tool)
-	return func(ctx context.Context, onProgress func(driver.Progress)) ([]byte, error) {
-		result, err := store.Await(ctx, r.CallID, func(p jobwire.Progress) { onProgress(driver.Progress(p)) })
-		if err == nil && isRefused {
+	return func(ctx context.Context, each func(driver.Message) error) ([]byte, error) {
+		f := &follower{layer: l, each: each, wantsChunks: r.Stream && !isRefused, sent: r.Skip}
+		result, err := store.Await(ctx, r.CallID, func(job jobwire.Job) error { return f.see(ctx, job) })
+		switch {
+		case err != nil:
+			return nil, err
+		case isRefused:
 			return nil, callids.Undeclared()
 		}
-		return result, err
+		return f.end(result)
 	}, nil
 }
 
 func stateOf(j jobwire.Job) jobs.State {
 	return jobs.State{
 		Phase: jobs.Phase(j.State), Tool: j.Tool, Progress: (*driver.Progress)(j.Progress), Ended: jobwire.Time(j.Ended), IsStopping: j.IsStopping,
-		Stored: &j,
+		Stream: j.Yields, Stored: &j,
 	}
 }

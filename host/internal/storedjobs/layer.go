@@ -36,7 +36,7 @@ const (
 type Config struct {
 	Engine *host.Host
 	Driver jobstore.Driver // nil: the program has none
-	// Store lacks Owner, Limits and Run. Its Path is empty for a host without a data directory.
+	// Store lacks Owner, and the functions that make its runs. Its Path is empty for a host without a data directory.
 	Store  jobstore.Config
 	IsNode bool
 	// Owner returns the id of the host's registry; empty: it has none yet.
@@ -61,7 +61,7 @@ type Layer struct {
 	cfg       Config
 	lookups   jobs.Lookups
 	shares    shares
-	crashes   crashes
+	pauses    pauses
 	concealed *conceal.Log
 	started   time.Time
 	ctx       context.Context //nolint:containedctx // It ends the goroutine that a first submission starts.
@@ -86,7 +86,7 @@ func New(cfg Config) *Layer {
 	l := &Layer{cfg: cfg, concealed: conceal.NewLog(cfg.Store.Log), started: time.Now()}
 	l.ctx, l.end = context.WithCancel(context.Background())
 	l.lookups = cfg.Engine.UseStoredJobs(l)
-	l.crashes.byTool = map[toolOfPool]streak{}
+	l.pauses.crashes, l.pauses.missing = map[toolOfPool]streak{}, map[toolOfPool]absence{}
 	l.shares.read = l.lookups.Shares
 	l.hasUnusedFile = l.hasFile() && (cfg.Store.URL != "" || l.refuseWithoutStore() != nil)
 	return l
@@ -156,7 +156,7 @@ func (l *Layer) Warnings() (all []string) {
 		all = append(all, "an upgrade waits for the running jobs of the pools that it changes, "+strings.Join(*pools, ", ")+": `snakepit jobs --state running` lists them")
 	}
 	if census.Unreadable > 0 {
-		all = append(all, fmt.Sprintf("%d stored jobs can't be read, and don't run; they are kept as unreadable in the tables job and inbox: mend or delete those rows", census.Unreadable))
+		all = append(all, fmt.Sprintf("%d stored jobs can't be read, and don't run; they are kept as unreadable in the tables job and inbox: delete those rows, or mend them and restart or upgrade a host", census.Unreadable))
 	}
 	if l.hasUnusedFile {
 		all = append(all, "the jobs in "+jobstore.File+" don't run, since only a single host with the driver for SQLite and without job_database runs them: "+
@@ -165,7 +165,7 @@ func (l *Layer) Warnings() (all []string) {
 	if census.Paused != "" {
 		all = append(all, census.Paused+": `snakepit jobs` lists them, and `snakepit jobs resume` lets them run")
 	}
-	return append(all, l.crashes.warnings()...)
+	return append(all, l.pauses.warnings()...)
 }
 
 // Snapshot copies the store to a new file, if it's one of this host's data directory.
@@ -284,7 +284,7 @@ func (l *Layer) tryOpening(ctx context.Context) (jobstore.Store, error) {
 	joining, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	cfg := l.cfg.Store
-	cfg.Limits, cfg.Run = l.limits, l.attempt
+	cfg.Limits, cfg.Run, cfg.Release, cfg.Refusal = l.limits, l.attempt, l.release, l.pauses.refusal
 	for cfg.Owner = l.cfg.Owner(); cfg.Owner == ""; cfg.Owner = l.cfg.Owner() {
 		if !sleep.For(joining, 20*time.Millisecond) {
 			return nil, errdefs.New(errdefs.NoQuorum, "this node is in no cluster yet")

@@ -75,6 +75,11 @@ func (l *Layer) act(ctx context.Context, r request) (any, error) {
 	switch r.Op {
 	case jobwire.Submit, jobwire.Prepare:
 		return l.submit(ctx, r)
+	case jobwire.Defer:
+		if l.refuseWithoutStore() != nil || (r.ID != "" && l.lookups.KnowsCall(r.id(r.ID))) {
+			return jobwire.Job{}, nil
+		}
+		return l.submit(ctx, r)
 	case jobwire.Get:
 		return l.onJob(ctx, r, jobstore.Store.Get)
 	case jobwire.Cancel:

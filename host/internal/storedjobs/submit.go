@@ -60,7 +60,7 @@ func (l *Layer) check(ctx context.Context, r request) (n jobstore.New, err error
 	call.Call.Pool, call.Call.Idempotent = target.Pool, call.Call.Idempotent || target.Idempotent
 	n = jobstore.New{
 		ID: id, Owner: r.owner, Party: cmp.Or(call.Call.Caller, call.Call.Session, r.carrier.Caller), Plan: call.Call,
-		Digest: callids.Digest(call.request()), IsDeclared: call.Declared,
+		Digest: callids.Digest(call.request()), IsDeclared: call.Declared, Yields: target.Stream,
 	}
 	n.Plan.Args = nil
 	if call.Call.Session != "" && target.Pool != "" {

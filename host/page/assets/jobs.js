@@ -62,7 +62,7 @@ function note({ id, progress: p, error }) {
 function actions({ id, state, stopping }) {
   return h("div", { class: "row" },
     ["queued", "running"].includes(state) && !stopping &&
-      action("Cancel job", id, "The job ends with all its repetitions. A running tool is told to stop.", "DELETE /v1/jobs/*?stored=true"),
+      action("Cancel job", id, "The job ends with all its repetitions. A running tool is told to stop.", "DELETE /v1/jobs/*"),
     ["failed", "cancelled"].includes(state) &&
       action("Retry job", id, "The job runs again now, also if it has run in part or in full.", "POST /v1/jobs/*/retry"));
 }

@@ -64,7 +64,7 @@ type unwritten struct {
 // effects is what this node does once the transaction is committed.
 type effects struct {
 	taken   []job
-	decided []string // the ids that have a new outcome
+	changed []string // the ids that have a new run or a new outcome
 	stopped []runID  // the runs that were cancelled
 	ended   []jobwire.State
 
@@ -150,6 +150,7 @@ func (c *change) put(j job) {
 	if j.state != jobwire.Queued {
 		j.ready = 0
 	}
+	j.WasLost = (j.WasLost || j.Lost != 0) && j.Serial == former.Serial
 	if j.state != jobwire.Running {
 		j.taken, j.Holder, j.Progress, j.Stop, j.Lost = 0, "", nil, nil, 0
 	}
@@ -203,7 +204,7 @@ func (c *change) flush(ctx context.Context) error {
 		{"DELETE FROM snakepit.job WHERE seq IN (%s)", listOf(deleted)},
 		{"DELETE FROM snakepit.call WHERE seq IN (%s)", listOf(deleted)},
 		{"DELETE FROM snakepit.outcome WHERE seq IN (%s)", listOf(deleted)},
-		{"INSERT INTO snakepit.job (" + jobColumns + `, tool) VALUES %s ON CONFLICT (seq) DO UPDATE SET id = excluded.id, line = excluded.line,
+		{"INSERT INTO snakepit.job (" + jobColumns + `, tool) VALUES %s ON CONFLICT (seq) DO UPDATE SET id = excluded.id, party = excluded.party, line = excluded.line,
 			state = excluded.state, at = excluded.at, ready = excluded.ready, taken = excluded.taken, detail = excluded.detail`, rows},
 		{"INSERT INTO snakepit.call VALUES %s", pairsOf(c.unwritten.calls)},
 		{"INSERT INTO snakepit.outcome VALUES %s ON CONFLICT (seq) DO UPDATE SET bytes = excluded.bytes", pairsOf(c.unwritten.outcomes)},

@@ -53,12 +53,14 @@ type detail struct {
 	FormerID string `json:"former_id,omitempty"` // of a job that was replaced while it ran
 
 	IsDeclared bool `json:"declared,omitempty"` // is jobstore.New.IsDeclared
+	Yields     bool `json:"yields,omitempty"`
 
 	Attempt  int               `json:"attempt,omitempty"`
 	Refusals int               `json:"refusals,omitempty"` // in a row
 	Crashes  int               `json:"crashes,omitempty"`  // of its workers, in a row
 	Holder   string            `json:"holder,omitempty"`   // the start of the host that has taken it
 	Lost     int64             `json:"lost,omitempty"`     // is jobstore.Run.Lost
+	WasLost  bool              `json:"was_lost,omitempty"` // a node that was taken for lost may still make this attempt's call
 	Stop     *jobwire.Failure  `json:"stop,omitempty"`     // why it was cancelled while it ran
 	Progress *jobwire.Progress `json:"progress,omitempty"`
 	Error    *jobwire.Failure  `json:"error,omitempty"`
@@ -123,8 +125,12 @@ func (j job) run() runID { return runID{j.Nonce, j.taken} }
 
 func (j job) isUnfinished() bool { return j.state == jobwire.Queued || j.state == jobwire.Running }
 
-// attemptName is jobstore.Run.Attempt.
-func (j job) attemptName() string { return fmt.Sprintf("%d-%s-%d", j.seq, j.Nonce, j.Serial) }
+// attemptName is jobwire.Job.Run.
+func (j job) attemptName() string { return j.nameOfAttempt(j.Serial) }
+
+func (j job) nameOfAttempt(serial int64) string {
+	return fmt.Sprintf("%d-%s-%d", j.seq, j.Nonce, serial)
+}
 
 func (j job) usage() (u usage) {
 	if j.isUnfinished() {
@@ -140,7 +146,11 @@ func (j job) describe() jobwire.Job {
 	d := jobwire.Job{
 		ID: cmp.Or(j.id, j.FormerID), State: j.state, Tool: j.Tool, Pool: j.pool, Session: j.Session, Caller: j.owner, Created: j.Created,
 		Attempt: j.Attempt, Attempts: j.Plan.Attempts, Every: j.Plan.Every, Cron: j.Plan.Cron, Zone: j.Plan.Zone,
-		IsStopping: j.Stop != nil, Progress: j.Progress, Error: j.Error, IsDeclared: j.IsDeclared,
+		IsStopping: j.Stop != nil, Progress: j.Progress, Error: j.Error,
+		IsDeclared: j.IsDeclared, Yields: j.Yields, Digest: j.Digest, Run: j.attemptName(),
+	}
+	if j.OutcomeSize > 0 {
+		d.OutcomeOf = j.nameOfAttempt(j.Serial - 1)
 	}
 	if j.isUnfinished() {
 		d.Due = j.at

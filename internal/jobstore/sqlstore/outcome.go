@@ -102,7 +102,7 @@ func (c *change) end(j job, state jobwire.State, result []byte, err error) {
 func (c *change) withOutcome(j job, result []byte, err error) job {
 	encoded := encodeOutcome(result, err)
 	c.unwritten.outcomes[j.seq] = encoded
-	c.effects.decided = append(c.effects.decided, j.id)
+	c.effects.changed = append(c.effects.changed, j.id)
 	j.Serial, j.Error, j.OutcomeSize = j.Serial+1, failureOf(err), int64(len(encoded))
 	return j
 }

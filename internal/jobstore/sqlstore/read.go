@@ -67,20 +67,26 @@ func (s *store) read(ctx context.Context, query func(context.Context, statements
 }
 
 // Await implements jobstore.Jobs. Once it has seen the job, it outlasts an absence of the database.
-func (s *store) Await(ctx context.Context, id string, onProgress func(jobwire.Progress)) ([]byte, error) {
+func (s *store) Await(ctx context.Context, id string, see func(jobwire.Job) error) ([]byte, error) {
 	woken, leave := s.waiters.add(id)
 	defer leave()
-	var reported jobwire.Progress
+	var last job
 	for pause := firstLook; ; pause = min(2*pause, upkeepEvery) {
 		j, outcome, err := s.readOutcome(ctx, id)
-		switch {
-		case outcome != nil:
-			return decodeOutcome(outcome)
-		case err != nil && (pause == firstLook || errdefs.ReasonOf(err) != errdefs.HostUnreachable):
+		if err != nil && (!last.exists() || errdefs.ReasonOf(err) != errdefs.HostUnreachable) {
 			return nil, err
-		case j.Progress != nil && *j.Progress != reported:
-			reported = *j.Progress
-			onProgress(reported)
+		}
+		if err == nil && j.exists() {
+			if j.state != last.state { // The call of a job that has just been taken is about to begin.
+				pause = firstLook
+			}
+			last = j
+			if err := see(j.describe()); err != nil {
+				return nil, err
+			}
+		}
+		if outcome != nil {
+			return decodeOutcome(outcome)
 		}
 		select {
 		case <-woken:

@@ -3,6 +3,7 @@
 package sqlstore_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"path/filepath"
@@ -34,6 +35,9 @@ type rig struct {
 	room   atomic.Int64
 	runs   chan heldRun
 	stop   func()
+
+	refused  atomic.Pointer[string] // the tool whose jobs wait
+	released sync.Map               // the set of attempts
 }
 
 type heldRun struct {
@@ -56,6 +60,7 @@ func newRig(t *testing.T, server *testpostgres.Server) *rig {
 	r.cfg = jobstore.Config{
 		Path: filepath.Join(t.TempDir(), "a b?", jobstore.File), Owner: "first", Node: rand.Text(), TTL: time.Hour, MaxJobs: 1000, MaxBytes: 1 << 30,
 		Log: hclog.NewNullLogger(), Run: r.hold, AllNodesAreCurrent: func() bool { return true },
+		Release: func(_ context.Context, attempt string) { r.released.Store(attempt, true) }, Refusal: r.refusal,
 		Limits: func() map[string]int { return map[string]int{"p": int(r.room.Load())} },
 	}
 	if server != nil {
@@ -63,6 +68,13 @@ func newRig(t *testing.T, server *testpostgres.Server) *rig {
 	}
 	r.open()
 	return r
+}
+
+func (r *rig) refusal(_, tool string) error {
+	if refused := r.refused.Load(); refused == nil || *refused != tool {
+		return nil
+	}
+	return &errdefs.Error{Reason: errdefs.ToolNotFound, Message: "it's missing", RetryAfter: 50 * time.Millisecond}
 }
 
 func (r *rig) hold(ctx context.Context, run jobstore.Run) jobstore.Outcome {
@@ -97,7 +109,7 @@ func (r *rig) reopen(change func(*jobstore.Config)) {
 }
 
 func newJob(id string, plan jobwire.Submission) jobstore.New {
-	plan.Tool, plan.Pool = "tool", "p"
+	plan.Tool, plan.Pool = cmp.Or(plan.Tool, "tool"), "p"
 	return jobstore.New{ID: id, Party: plan.Caller, Owner: plan.Caller, Plan: plan, Digest: 1, Call: []byte("call of " + id)}
 }
 
@@ -156,7 +168,7 @@ func (r *rig) await(id string, state jobwire.State) (job jobwire.Job) {
 func (r *rig) outcome(id string) (string, error) {
 	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
 	defer cancel()
-	result, err := r.Await(ctx, id, func(jobwire.Progress) {})
+	result, err := r.Await(ctx, id, func(jobwire.Job) error { return nil })
 	return string(result), err
 }
 

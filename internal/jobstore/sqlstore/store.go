@@ -22,7 +22,10 @@ type store struct {
 	closed chan struct{} // the writer has ended
 	// startRun is nil while the store takes no job: before Run, and once that ends. Only the writer uses it.
 	startRun func(job)
-	kept     []string // the files of the last stop's outcomes that aren't stored yet
+
+	// Only the upkeep uses these.
+	kept                 []string // the files of the last stop's outcomes that aren't stored yet
+	hasRetriedUnreadable bool
 
 	clock   clock
 	witness witness

@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -42,6 +43,8 @@ func rules() map[string]func(*rig) {
 		"pages have each job once":                pagesHaveEachJobOnce,
 		"progress is shown":                       progressIsShown,
 		"an unreadable job is kept and counted":   unreadableJobIsKept,
+		"a refused tool's jobs stand aside":       refusedJobsStandAside,
+		"only an uncontested attempt is released": uncontestedAttemptIsReleased,
 		"a crashing repetition skips runs":        crashingRepetitionSkipsRuns,
 		"an early retry keeps the first run":      earlyRetryKeepsTheFirstRun,
 		"a later format is left alone":            laterFormatIsLeftAlone,
@@ -141,7 +144,7 @@ func refusalCostsNothing(r *rig) {
 	first := r.next("a")
 	first.end <- jobstore.Outcome{Verdict: jobstore.NotBegun, Err: errdefs.New(errdefs.QueueTimeout, "busy")}
 	again := r.next("a")
-	if again.Attempt != first.Attempt || again.Job.Attempt != 0 || again.Job.Error.Reason != "queue_timeout" || string(again.Call) != "call of a" {
+	if again.Job.Run != first.Job.Run || again.Job.Attempt != 0 || again.Job.Error.Reason != "queue_timeout" || string(again.Call) != "call of a" {
 		r.t.Errorf("after %+v comes %+v", first.Run, again.Run)
 	}
 	again.succeed("")
@@ -169,8 +172,8 @@ func idempotentJobIsTriedAgain(r *rig) {
 	first := r.next("a")
 	first.fail()
 	second := r.next("a")
-	if second.Attempt == first.Attempt || second.began.Sub(first.began) < time.Second {
-		r.t.Errorf("attempt %s follows %s after %s", second.Attempt, first.Attempt, second.began.Sub(first.began))
+	if second.Job.Run == first.Job.Run || second.began.Sub(first.began) < time.Second {
+		r.t.Errorf("attempt %s follows %s after %s", second.Job.Run, first.Job.Run, second.began.Sub(first.began))
 	}
 	second.fail()
 	if job := r.await("a", jobwire.Failed); job.Attempt != 2 {
@@ -219,7 +222,7 @@ func lostRunComesAgain(r *rig) {
 	for range 2 {
 		r.reopen(func(*jobstore.Config) {})
 		again := r.next("a")
-		if lost = append(lost, again.Lost); again.Attempt != first.Attempt || first.began.Sub(again.Lost).Abs() > 5*time.Second {
+		if lost = append(lost, again.Lost); again.Job.Run != first.Job.Run || first.began.Sub(again.Lost).Abs() > 5*time.Second {
 			r.t.Errorf("%+v, after %+v at %s", again.Run, first.Run, first.began)
 		}
 		first.end = again.end
@@ -335,11 +338,16 @@ func progressIsShown(r *rig) {
 	r.submit("a", plan{})
 	run := r.next("a")
 	run.Report(jobwire.Progress{Done: 3, Total: math.Inf(1), Message: "page 3"})
-	_, err := r.Await(r.t.Context(), "a", func(p jobwire.Progress) {
-		if p != (jobwire.Progress{Done: 3, Message: "page 3"}) {
-			r.t.Errorf("%+v", p)
+	end := sync.OnceFunc(func() { run.succeed("") })
+	_, err := r.Await(r.t.Context(), "a", func(job jobwire.Job) error {
+		if job.Progress == nil {
+			return nil
 		}
-		run.succeed("")
+		if *job.Progress != (jobwire.Progress{Done: 3, Message: "page 3"}) {
+			r.t.Errorf("%+v", job.Progress)
+		}
+		end()
+		return nil
 	})
 	if job := r.await("a", jobwire.Done); job.Progress != nil || err != nil {
 		r.t.Errorf("%+v, %v", job, err)
@@ -351,7 +359,7 @@ func unreadableJobIsKept(r *rig) {
 	r.submit("bad", plan{Session: "s"})
 	r.submit("good", plan{Session: "s"})
 	db, prefix := r.database()
-	r.exec(db, "UPDATE "+prefix+"job SET detail = 'no JSON' WHERE id = 'bad'")
+	r.exec(db, "UPDATE "+prefix+"job SET detail = 'no JSON' || detail WHERE id = 'bad'")
 	want := int64(1)
 	if r.server != nil {
 		r.exec(db, "INSERT INTO "+prefix+"inbox (id, record) VALUES ('later', 'no JSON')")
@@ -362,8 +370,59 @@ func unreadableJobIsKept(r *rig) {
 	r.until("the rows are counted", func() bool { return r.Census().Unreadable == want })
 	r.wantNoRun()
 	var detail string
-	if err := db.QueryRowContext(r.t.Context(), "SELECT detail FROM "+prefix+"job WHERE id = 'bad'").Scan(&detail); detail != "no JSON" || r.summary().Queued != 0 {
+	if err := db.QueryRowContext(r.t.Context(), "SELECT detail FROM "+prefix+"job WHERE id = 'bad'").Scan(&detail); !strings.HasPrefix(detail, "no JSON{") || r.summary().Queued != 0 {
 		r.t.Errorf("the row has %q, %v; %+v", detail, err, r.summary())
+	}
+	r.exec(db, "UPDATE "+prefix+"job SET detail = substr(detail, 8) WHERE id = 'bad'")
+	r.reopen(func(*jobstore.Config) {})
+	r.next("bad").succeed("mended")
+	r.wantResult("bad", "mended")
+}
+
+func refusedJobsStandAside(r *rig) {
+	const backlog = 600
+	r.refused.Store(new("gone"))
+	var submitting sync.WaitGroup
+	for i := range backlog {
+		submitting.Go(func() { r.submit(fmt.Sprint(i), plan{Tool: "gone"}) })
+	}
+	submitting.Wait()
+	r.submit("first of session", plan{Tool: "gone", Session: "s"})
+	r.submit("second of session", plan{Session: "s"})
+	r.wantNoRun()
+	if job := r.await("7", jobwire.Queued); job.Error == nil || job.Error.Reason != "tool_not_found" || job.Attempt != 0 || r.summary().OldestDue == 0 {
+		r.t.Errorf("a job that waits is %+v; %+v", job, r.summary())
+	}
+	r.refused.Store(nil)
+	r.room.Store(64)
+	var order []string
+	for range backlog + 2 {
+		run := r.next("")
+		order = append(order, run.Job.ID)
+		run.succeed("")
+	}
+	if slices.Index(order, "second of session") < slices.Index(order, "first of session") {
+		r.t.Error("a job has overtaken one of its session that stood aside")
+	}
+}
+
+func uncontestedAttemptIsReleased(r *rig) {
+	r.submit("lost", plan{})
+	r.next("lost").end <- jobstore.Outcome{Verdict: jobstore.Undecided}
+	r.next("lost").end <- jobstore.Outcome{Verdict: jobstore.NotBegun}
+	contested := r.next("lost")
+	contested.succeed("")
+	r.await("lost", jobwire.Done)
+	r.submit("plain", plan{})
+	plain := r.next("plain")
+	plain.succeed("")
+	r.until("the attempt is released", func() bool {
+		_, isReleased := r.released.Load(plain.Job.Run)
+		return isReleased
+	})
+	r.stop()
+	if _, isReleased := r.released.Load(contested.Job.Run); isReleased {
+		r.t.Error("a node that was taken for lost could run the attempt again")
 	}
 }
 

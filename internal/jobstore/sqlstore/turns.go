@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // turn is a party's place in a pool's queue. Its row has the time at which the party is next looked at: no later than its
@@ -109,6 +110,9 @@ func (c *change) takeTurns(ctx context.Context, pool string, room int) (taken []
 
 // takeTurn returns at most n of a party's ready jobs, and puts the party behind the others.
 func (c *change) takeTurn(ctx context.Context, t turn, n int) ([]job, error) {
+	if why := c.refusalOfParty(t); why != nil {
+		return nil, c.putOff(ctx, t, c.now+errdefs.Of(why).RetryAfter.Microseconds()+1)
+	}
 	const query = "SELECT " + jobColumns + `, (SELECT bytes FROM snakepit.call c WHERE c.seq = j.seq AND length(bytes) < 4096)
 		FROM snakepit.job j WHERE pool = ? AND party = ? AND ready > 0 ORDER BY ready, seq LIMIT ?`
 	var jobs []job
@@ -125,11 +129,17 @@ func (c *change) takeTurn(ctx context.Context, t turn, n int) ([]job, error) {
 	if later := slices.IndexFunc(jobs, func(j job) bool { return j.ready > c.now }); later >= 0 {
 		n = min(n, later)
 	}
+	if slices.ContainsFunc(jobs[:min(n, len(jobs))], c.mustStandAside) {
+		return nil, c.setAside(ctx, t)
+	}
 	if n >= len(jobs) {
 		return jobs, c.exec(ctx, "DELETE FROM snakepit.turn WHERE pool = ? AND party = ?", t.pool, t.party)
 	}
-	next := max(jobs[n].ready, c.now+1)
-	return jobs[:n], c.exec(ctx, "UPDATE snakepit.turn SET ready = ? WHERE pool = ? AND party = ?", next, t.pool, t.party)
+	return jobs[:n], c.putOff(ctx, t, max(jobs[n].ready, c.now+1))
+}
+
+func (c *change) putOff(ctx context.Context, t turn, ready int64) error {
+	return c.exec(ctx, "UPDATE snakepit.turn SET ready = ? WHERE pool = ? AND party = ?", ready, t.pool, t.party)
 }
 
 // take gives a job a new run on this node, which starts after the commit.
@@ -143,6 +153,6 @@ func (c *change) take(ctx context.Context, j job) error {
 	j.state, j.taken, j.Holder = jobwire.Running, max(c.now, j.taken+1), c.store.node
 	c.put(j)
 	c.store.held.add(j.run(), j.pool)
-	c.effects.taken = append(c.effects.taken, j)
+	c.effects.taken, c.effects.changed = append(c.effects.taken, j), append(c.effects.changed, j.id)
 	return nil
 }

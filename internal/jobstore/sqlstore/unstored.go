@@ -53,7 +53,7 @@ func (s *store) storeKept(ctx context.Context, path string) error {
 	o := jobstore.Outcome{Verdict: kept.Verdict}
 	o.Result, o.Err = decodeOutcome(kept.Outcome)
 	ran := job{seq: kept.Seq, taken: kept.Taken, detail: detail{Nonce: kept.Nonce, Serial: kept.Serial}}
-	if err := s.write(ctx, finishing(ran, o)); err != nil {
+	if _, err := s.finish(ctx, ran, o); err != nil {
 		return err
 	}
 	_ = os.Remove(path) // A second time, the outcome is that of an earlier attempt.

@@ -32,6 +32,9 @@ func (s *store) keepUp(ctx context.Context) {
 	if s.storeKeptOutcomes(ctx) != nil {
 		return
 	}
+	if !s.hasRetriedUnreadable {
+		s.hasRetriedUnreadable = s.retryUnreadable(ctx) == nil
+	}
 	running, err := s.db.reads().jobs(ctx, "state = 'running'")
 	if err != nil {
 		return

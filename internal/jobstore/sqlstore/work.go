@@ -37,7 +37,7 @@ func (s *store) attempt(ctx context.Context, j job) jobstore.Outcome {
 		s.held.stop(id)
 	}
 	return s.cfg.Run(ctx, jobstore.Run{
-		Job: j.describe(), Call: call, Attempt: j.attemptName(), Timeout: time.Duration(j.Plan.Timeout) * time.Microsecond, Lost: jobwire.Time(j.Lost),
+		Job: j.describe(), Call: call, Timeout: time.Duration(j.Plan.Timeout) * time.Microsecond, Lost: jobwire.Time(j.Lost),
 		Stop: s.held.stopped(id), Report: func(p jobwire.Progress) { s.held.report(id, p) },
 	})
 }
@@ -74,21 +74,31 @@ func (s *store) IsWithdrawn(ctx context.Context, attempt string) (isWithdrawn bo
 func (s *store) storeOutcome(ctx context.Context, j job, o jobstore.Outcome) {
 	for {
 		isLastTry := ctx.Err() != nil
-		if s.write(context.WithoutCancel(ctx), finishing(j, o)) == nil {
-			return
-		}
-		if isLastTry {
+		isUncontested, err := s.finish(context.WithoutCancel(ctx), j, o)
+		switch {
+		case err == nil && isUncontested && o.Verdict != jobstore.NotBegun:
+			s.cfg.Release(ctx, j.attemptName())
+		case err != nil && isLastTry:
 			s.keepOutcome(j, o)
-			return
+		case err != nil:
+			sleep.For(ctx, writeRetry)
+			continue
 		}
-		sleep.For(ctx, writeRetry)
+		return
 	}
 }
 
-func finishing(j job, o jobstore.Outcome) *step {
-	finish := func(_ context.Context, c *change) error {
-		c.finish(j, o)
+// finish stores an outcome, and reports whether no other node has held its attempt.
+func (s *store) finish(ctx context.Context, ran job, o jobstore.Outcome) (isUncontested bool, err error) {
+	st := &step{seqs: []int64{ran.seq}, size: min(len(o.Result), jobwire.MaxValue)}
+	st.apply = func(_ context.Context, c *change) error {
+		j := c.known[ran.seq]
+		isUncontested = j.run() == ran.run() && !j.WasLost
+		c.finish(ran, o)
 		return nil
 	}
-	return &step{seqs: []int64{j.seq}, size: min(len(o.Result), jobwire.MaxValue), apply: finish}
+	if err := s.write(ctx, st); err != nil {
+		return false, err
+	}
+	return isUncontested, nil
 }

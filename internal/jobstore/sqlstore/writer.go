@@ -231,5 +231,5 @@ func (s *store) takeEffect(e effects) {
 		s.held.stop(run)
 	}
 	s.countEnded(e.ended)
-	s.waiters.wake(e.decided)
+	s.waiters.wake(e.changed)
 }

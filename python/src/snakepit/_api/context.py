@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, Unpack, cast
 
 from snakepit import errors
-from snakepit._api import jobs, mcpclient
+from snakepit._api import hostmetadata, jobs, mcpclient
 from snakepit._api.caller import Caller, caller_of
 from snakepit._api.pickling import pickled_in
 from snakepit._sessions.session import Session
@@ -181,6 +181,8 @@ class Context:
             call = cast("mcpclient.Telling", port)  # only a batch's port isn't, without metadata
             address = metadata.pop(mcpclient.KEY)
             self._mcp_client = mcpclient.McpClient(call, address) if address else None
+        if metadata and not hostmetadata.KEYS.isdisjoint(metadata):
+            metadata = {k: v for k, v in metadata.items() if k not in hostmetadata.KEYS}
         self.metadata: Mapping[str, str] = metadata if metadata is not None else {}
         """Strings from the caller, such as a trace context."""
         self.host = Host(port)

@@ -32,8 +32,9 @@ class _Reader:
     variables: contextvars.Context
     gathered: list[bytes] = field(default_factory=list[bytes])
     """The chunks for a caller that takes them as one list."""
+    gathered_size: int = 0
     backlog: int = 0
-    """The bytes that were gathered, or else sent since the caller last had room."""
+    """The bytes that were sent since the caller last had room."""
     outcome: Encoded | BaseException | None = None
 
     def is_open(self) -> bool:
@@ -44,7 +45,7 @@ class _Reader:
 
     def result(self) -> Encoded:
         request = self.call.request
-        return Encoded(b"" if request.stream else request.codec.join(self.gathered))
+        return Encoded(request.codec.join(self.gathered) if request.gathers else b"")
 
     def encoded(self, item: Any) -> Encoded | BaseException | None:
         """Encodes an item that is a chunk. An exception ends this call alone."""
@@ -74,14 +75,14 @@ class _Reader:
     def send(self, data: bytes) -> None:
         """Sends or gathers a chunk, without waiting."""
         link = self.call.link
+        if self.call.request.gathers:
+            self.gathered_size += len(data) + 8
+            self._check_size("the list of chunks", self.gathered_size)
+            self.gathered.append(data)
         if self.call.request.stream:
             self._check_size("a message", len(data))
             self.backlog = (0 if link.writable() else self.backlog) + FRAME_COST + len(data)
             link.send(data)
-        else:
-            self.backlog += len(data) + 8
-            self._check_size("the list of chunks", self.backlog)
-            self.gathered.append(data)
 
     def _check_size(self, what: str, size: int) -> None:
         most = self.call.link.max_payload

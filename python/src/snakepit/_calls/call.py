@@ -427,13 +427,14 @@ class Call:
             data = _values.joined(chunk.data)
         else:
             data = _values.joined(self._encode(chunk, self.tool.signature.result.of_chunks))
-        if gathered is None:
+        if gathered is not None:
+            gathered.append(data)
+            self._gathered += len(data) + 8
+            if self._gathered > self.link.max_payload:
+                raise _too_large("the list of chunks", self._gathered, self.link.max_payload)
+        if self.request.stream:
             self._check_size(data)
             return data
-        gathered.append(data)
-        self._gathered += len(data) + 8
-        if self._gathered > self.link.max_payload:
-            raise _too_large("the list of chunks", self._gathered, self.link.max_payload)
         self.raise_if_stopped()
         return None
 

@@ -81,7 +81,7 @@ def result_of(call: Call, value: Any) -> Any:
 
 
 def _deliver_chunks(call: Call, chunks: Any) -> Encoded:
-    gathered: list[bytes] | None = None if call.request.stream else []
+    gathered: list[bytes] | None = [] if call.request.gathers else None
     iterator = iter(chunks)
     try:
         for chunk in iterator:
@@ -118,7 +118,7 @@ async def _run_async(call: Call, positional: list[Any], named: dict[str, Any]) -
 
 async def async_result_of(call: Call, value: Any) -> Encoded:
     """Delivers the chunks of an ``async def`` tool, and gives its result."""
-    gathered: list[bytes] | None = None if call.request.stream else []
+    gathered: list[bytes] | None = [] if call.request.gathers else None
     if hasattr(value, "__aiter__"):
         await _deliver_chunks_async(call, value, gathered)
     else:

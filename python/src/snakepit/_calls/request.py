@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from snakepit import errors
-from snakepit._api import mcpclient
+from snakepit._api import hostmetadata, mcpclient
 from snakepit._values.codec import MSGPACK, Codec
 
 if TYPE_CHECKING:
@@ -62,6 +62,11 @@ class Request(msgspec.Struct):
     def pictures(self) -> str | None:
         """How the caller takes images, as mcpclient.pictures_for says."""
         return mcpclient.pictures_for(self.metadata)
+
+    @property
+    def gathers(self) -> bool:
+        """Whether a generator's result is the list of its chunks, also if those are sent."""
+        return not self.stream or hostmetadata.GATHER in self.metadata
 
     def check(self) -> None:
         """Checks the sizes of id, session and metadata.

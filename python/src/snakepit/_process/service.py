@@ -14,7 +14,7 @@ import grpc
 import grpc.aio
 
 from snakepit import errors
-from snakepit._api import caller, editions
+from snakepit._api import caller, editions, hostmetadata
 from snakepit._lane import lane as lanes
 from snakepit._lane.attachment import STALE
 from snakepit._lane.carrier import GrpcCarrier
@@ -249,7 +249,12 @@ def describe(
         slots=toolbox.capacity,
         batch_slots=toolbox.capacity - toolbox.slots,
         batch_tools=[t.name for t in toolbox.tools.values() if t.batch],
-        capabilities=[*lanes, *toolbox.capabilities, *takenover.capabilities_of(toolbox)],
+        capabilities=[
+            *lanes,
+            *toolbox.capabilities,
+            *takenover.capabilities_of(toolbox),
+            hostmetadata.GATHER_CAPABILITY,
+        ],
         buffer_scope=shared.scope(),
         sandbox_targets=readtargets.bound,
         pid=os.getpid(),

@@ -1,0 +1,35 @@
+package sqlstore
+
+import (
+	"context"
+	"slices"
+)
+
+// retryUnreadable queues the jobs again whose rows were mended, or which an earlier version couldn't read. Each start does that once.
+func (s *store) retryUnreadable(ctx context.Context) error {
+	jobs, err := s.db.reads().jobs(ctx, "state = '"+string(stateUnreadable)+"'")
+	if err != nil {
+		return err
+	}
+	jobs = slices.DeleteFunc(jobs, func(j job) bool { return j.unreadable != nil })
+	for some := range slices.Chunk(jobs, maxSteps) {
+		if err := s.changeEach(ctx, some, queueUnreadable); err != nil {
+			return err
+		}
+	}
+	if !s.db.IsShared || s.Census().Unreadable == 0 {
+		return nil
+	}
+	return s.write(ctx, &step{apply: func(ctx context.Context, c *change) error {
+		return c.exec(ctx, "UPDATE snakepit.inbox SET unreadable = false WHERE unreadable")
+	}})
+}
+
+func queueUnreadable(_ context.Context, c *change, current []job) error {
+	for _, j := range current {
+		if j.state == stateUnreadable {
+			c.queue(j, j.at)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,10 @@
+"""The entries of a call's metadata that are the host's own, and that no tool sees."""
+
+from typing import Final
+
+GATHER: Final = "snakepit-gather"
+"""A stream's result is the list of its chunks. The host stores that list for a job."""
+GATHER_CAPABILITY: Final = "gathers_streams"
+PATIENT: Final = "snakepit-patient"
+"""The call may wait for a worker until its deadline."""
+KEYS: Final = frozenset((GATHER, PATIENT))
