@@ -20,6 +20,8 @@ const (
 	// cronSyntax is that of crontab(5): five fields, of which the two for days are alternatives.
 	cronSyntax = cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor | cron.DowOrDom | cron.StepWildcard | cron.LenientSteps
 	everyHour  = 1<<24 - 1
+	// longestGap is the most years between two runs of a cron line: those between two leap days on one weekday.
+	longestGap = 40
 )
 
 // plan says when a job runs. Its times and durations are microseconds.
@@ -27,6 +29,7 @@ type plan struct {
 	First    int64  `json:"first"` // the first due time, from which Every counts
 	Every    int64  `json:"every,omitempty"`
 	Cron     string `json:"cron,omitempty"`
+	Picked   string `json:"picked,omitempty"` // Cron with a value for each random range; empty: it has none
 	Zone     string `json:"zone,omitempty"`
 	Attempts int    `json:"attempts"`
 	Timeout  int64  `json:"timeout,omitempty"`
@@ -43,6 +46,7 @@ func planOf(n jobstore.New, now int64) (plan, error) {
 		p.Attempts = cmp.Or(s.Attempts, defaultAttempts)
 	}
 	if p.Cron != "" {
+		p.Picked = pickRandomValues(p.Cron)
 		if _, err := p.schedule(); err != nil {
 			return plan{}, err
 		}
@@ -104,10 +108,13 @@ func (p plan) schedule() (*cron.SpecSchedule, error) {
 	if err != nil || p.Zone == "Local" || p.Zone == "localtime" { // The nodes' own zones may differ.
 		return nil, refusePlan("%q is no time zone; give a name such as Europe/Berlin", names.Cut(p.Zone))
 	}
+	if p.Cron == "@reboot" {
+		return nil, refusePlan("@reboot names no time; submit the job when your program starts")
+	}
 	if strings.Contains(p.Cron, "TZ=") {
 		return nil, refusePlan("give the time zone beside the cron line, not in it")
 	}
-	parsed, err := cron.MustNewParser(cronSyntax).Parse(p.Cron)
+	parsed, err := cron.MustNewParser(cronSyntax).Parse(cmp.Or(p.Picked, p.Cron))
 	if err != nil {
 		e := refusePlan("the cron line %q is wrong: %s", names.Cut(p.Cron), shorten(err.Error()))
 		e.Hint = `it has a minute, an hour, a day, a month and a weekday, as in "0 3 * * *"`
@@ -118,7 +125,7 @@ func (p plan) schedule() (*cron.SpecSchedule, error) {
 		return nil, refusePlan("%q is no cron line; a plan has a field of its own for an interval", names.Cut(p.Cron))
 	}
 	own := *spec
-	own.Location = zone
+	own.Location, own.MaxSearchYears = zone, longestGap
 	return &own, nil
 }
 

@@ -32,6 +32,7 @@ func TestCronLineHoldsAcrossBothChangesOfDaylightSavingTime(t *testing.T) {
 		{"30 * * * *", "Europe/Berlin", "2027-03-28T00:00:00Z", "03-28 01:30+01, 03-28 03:30+02, 03-28 04:30+02"},
 		{"@daily", "America/Santiago", "2027-09-03T12:00:00Z", "09-04 00:00-04, 09-05 01:00-03, 09-06 00:00-03"},
 		{"*/60 */24 1 */12 *", "", "2027-01-07T00:00:00Z", "01-01 00:00+00, 01-01 00:00+00, 01-01 00:00+00"},
+		{"0 0 29 2 */7", "", "2027-01-07T00:00:00Z", "02-29 00:00+00, 02-29 00:00+00, 02-29 00:00+00"},
 		{"*/90 3 * * *", "", "2027-01-07T00:00:00Z", "01-07 03:00+00, 01-08 03:00+00, 01-09 03:00+00"},
 		{" 0  0 13 * FRI\n", "", "2027-01-07T00:00:00Z", "01-08 00:00+00, 01-13 00:00+00, 01-15 00:00+00"},
 	} {
@@ -47,6 +48,22 @@ func TestCronLineHoldsAcrossBothChangesOfDaylightSavingTime(t *testing.T) {
 		if got := strings.Join(runs, ", "); got != c.want {
 			t.Errorf("%q in %s: %s, want %s", c.line, c.zone, got, c.want)
 		}
+	}
+}
+
+func TestRandomRangeOfACronLineIsPickedOnce(t *testing.T) {
+	t.Parallel()
+	minutes := map[int]bool{}
+	for range 200 {
+		p, err := planOf(jobstore.New{Plan: jobwire.Submission{Cron: "10~12 ~ * * Mon~tue"}}, micros(t, "2027-01-07T00:00:00Z"))
+		first := time.UnixMicro(p.First).UTC()
+		if err != nil || first.Weekday() < time.Monday || first.Weekday() > time.Tuesday || p.after(p.First) != first.AddDate(0, 0, 7).UnixMicro() {
+			t.Fatalf("%+v first runs at %s; %v", p, first, err)
+		}
+		minutes[first.Minute()] = true
+	}
+	if len(minutes) != 3 || !minutes[10] || !minutes[12] {
+		t.Errorf("the minutes are %v", minutes)
 	}
 }
 
@@ -73,6 +90,8 @@ func TestWrongPlanIsRefusedByItsCause(t *testing.T) {
 		"1 to 1000":                  {Attempts: 1001, Idempotent: true},
 		"is wrong":                   {Cron: "0 0 3 * * *"},
 		"no day that comes":          {Cron: "0 0 30 2 *"},
+		"12~10":                      {Cron: "12~10 * * * *"},
+		"when your program starts":   {Cron: "@reboot"},
 		"no cron line":               {Cron: "@every 5m"},
 		"beside the cron line":       {Cron: "CRON_TZ=UTC 0 3 * * *"},
 		"no time zone":               {Cron: "@daily", Zone: "Local"},
