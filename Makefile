@@ -314,7 +314,7 @@ $(BIN)/clients/.ready: integration/clients/package.json integration/clients/pack
 
 # After Prometheus, which uses apt too.
 system-packages: prometheus
-	@.ci/packages chromium:chromium nginx:nginx wrk:wrk ip:iproute2 systemctl:systemd curl:curl openssl:openssl pgrep:procps pg_createcluster:postgresql pgbouncer:pgbouncer \
+	@.ci/packages chromium:chromium nginx:nginx wrk:wrk ip:iproute2 systemctl:systemd curl:curl openssl:openssl pgrep:procps pg_createcluster:postgresql pgbouncer:pgbouncer faketime:faketime \
 	  podman:podman runc:runc /usr/lib/podman/netavark:netavark /usr/lib/podman/aardvark-dns:aardvark-dns iptables:iptables mmdebstrap:mmdebstrap
 
 .PHONY: tools
