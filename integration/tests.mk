@@ -13,6 +13,7 @@ SEED ?= 0
 # How many faults `make chaos-memory` brings about, from SEED.
 MEMORY_FAULTS ?= 300
 # How many faults each test of `make chaos-jobs` brings about, from SEED. Each fault has 20 jobs around it.
+# The clock of PostgreSQL is ten minutes ahead for an even SEED, and behind for an odd one.
 JOB_FAULTS ?= 100
 # How long `make soak` runs, and how many callers make quick calls in it.
 SOAK ?= 1h

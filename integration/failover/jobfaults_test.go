@@ -49,6 +49,9 @@ func faultsOfAnyHost() []jobFault {
 		{name: "a killed host with its workers", strike: jobRound.killMachine, mayFailJobs: true},
 		{name: "a stop", strike: func(r jobRound) { r.restartAfter(unix.SIGTERM, r.stayAway, r.victim) }},
 		{name: "an upgrade", strike: func(r jobRound) { r.victim.tool("upgrade") }},
+		{name: "an upgrade that changes the pool", strike: jobRound.upgradePool},
+		{name: "poison jobs", strike: jobRound.poisonOnce},
+		{name: "a repeating poison job", strike: jobRound.poisonRepeatedly},
 		{name: "a reload", strike: func(r jobRound) { r.insist(r.victim, "reload") }},
 		{name: "a drained worker", strike: jobRound.drainWorker},
 	}
@@ -63,6 +66,8 @@ func faultsOfCluster() []jobFault {
 		jobFault{name: "a pulled cable", strike: jobRound.pullCable, mayFailJobs: true},
 		jobFault{name: "a node cut off from the database", strike: jobRound.cutOffDatabase},
 		jobFault{name: "a crash of the database", strike: jobRound.crashDatabase},
+		jobFault{name: "a failover of the database", strike: jobRound.failOverDatabase},
+		jobFault{name: "a restart of PgBouncer", strike: jobRound.restartPooler},
 		jobFault{name: "a drained node", strike: jobRound.drainNode},
 		jobFault{name: "a deploy", strike: jobRound.deploy},
 	)
@@ -138,11 +143,36 @@ func (r jobRound) cutOffDatabase() {
 }
 
 func (r jobRound) crashDatabase() {
-	if err := r.postgres.Crash(r.t.Context()); err != nil {
+	db := r.postgres
+	db.do(db.primary.Crash)
+	r.stayAway()
+	db.do(db.primary.Up)
+	db.do(db.primary.AwaitReplica)
+}
+
+// failOverDatabase loses no commit that a node has seen, so no node may pause the store. A node looks for a loss when it writes.
+func (r jobRound) failOverDatabase() {
+	r.postgres.do(r.postgres.primary.Crash)
+	r.stayAway()
+	r.postgres.promoteReplica()
+	for i := range r.nodes {
+		r.load.submit(r.load.add(errand{node: i, keepsToNode: true}))
+	}
+	var list struct {
+		Paused string `json:"paused"`
+	}
+	if err := json.Unmarshal([]byte(r.insist(r.victim, "jobs", "--state", "running", "-o", "json")), &list); err != nil {
 		r.t.Fatal(err)
 	}
+	if list.Paused != "" {
+		r.t.Fatalf("the failover has paused the store: %s", list.Paused)
+	}
+}
+
+func (r jobRound) restartPooler() {
+	r.postgres.pooler.Crash()
 	r.stayAway()
-	r.restartDatabase()
+	r.postgres.do(r.postgres.pooler.Up)
 }
 
 // drainNode switches the machine off as soon as the drain allows that.
@@ -162,7 +192,7 @@ func (r jobRound) deploy() {
 		r.t.Fatal(err)
 	}
 	copyFile(r.t, filepath.Join(r.dir, "errands.py"), filepath.Join(folder, "errands.py"))
-	copyFile(r.t, r.config, filepath.Join(folder, "snakepit.yaml"))
+	copyFile(r.t, filepath.Join("testdata", "errands.yaml"), filepath.Join(folder, "snakepit.yaml"))
 	if err := os.WriteFile(filepath.Join(folder, "version"), fmt.Append(nil, r.dice.Uint64()), 0o600); err != nil {
 		r.t.Fatal(err)
 	}

@@ -36,7 +36,19 @@ const (
 type errands struct {
 	site    *site
 	clients []*client.Client
-	all     []*errand
+	skew    time.Duration // by which the store's clock is ahead of the test's, the hosts' and the workers'
+
+	mu  sync.Mutex // guards all until the submissions have ended
+	all []*errand
+}
+
+// add names a job, and makes it one of those that are judged.
+func (l *errands) add(e errand) *errand {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e.name = fmt.Sprint("job-", len(l.all))
+	l.all = append(l.all, &e)
+	return &e
 }
 
 // submitSome starts to submit the jobs of one fault. The returned function waits until all are accepted.
@@ -44,11 +56,14 @@ func (l *errands) submitSome(dice *rand.Rand) (awaitAccepted func()) {
 	var lanes [submitters][]*errand
 	for range jobsPerFault {
 		lane := dice.IntN(submitters)
-		e := drawErrand(dice, fmt.Sprint("job-", len(l.all)), len(l.clients))
+		e := l.add(drawErrand(dice, len(l.clients)))
+		if dice.IntN(8) == 0 {
+			e.child = e.name + "-child"
+		}
 		if lane < sessionsWithJobs {
 			e.session = fmt.Sprint("session-", lane)
 		}
-		lanes[lane], l.all = append(lanes[lane], e), append(l.all, e)
+		lanes[lane] = append(lanes[lane], e)
 	}
 	var submitting sync.WaitGroup
 	l.site.t.Cleanup(submitting.Wait)
@@ -68,8 +83,8 @@ func (l *errands) submitSome(dice *rand.Rand) (awaitAccepted func()) {
 	}
 }
 
-func drawErrand(dice *rand.Rand, name string, nodes int) *errand {
-	e := &errand{name: name, node: dice.IntN(nodes), pause: between(dice, 0, 700*time.Millisecond), isIdempotent: dice.IntN(4) == 0}
+func drawErrand(dice *rand.Rand, nodes int) errand {
+	e := errand{node: dice.IntN(nodes), pause: between(dice, 0, 700*time.Millisecond), isIdempotent: dice.IntN(4) == 0}
 	switch dice.IntN(10) {
 	case 0:
 		e.lasts = between(dice, time.Second, 3*time.Second)
@@ -79,31 +94,33 @@ func drawErrand(dice *rand.Rand, name string, nodes int) *errand {
 	if dice.IntN(3) == 0 {
 		e.delay, e.isByClock = between(dice, time.Millisecond, 8*time.Second), dice.IntN(2) == 0
 	}
-	if dice.IntN(8) == 0 {
-		e.child = name + "-child"
-	}
 	return e
 }
 
-// submit repeats a job's id, on one node after the other, until it's accepted.
+// submit repeats a job's id, on one node after the other unless the job keeps to its node, until it's accepted.
 func (l *errands) submit(e *errand) {
 	ctx, cancel := context.WithTimeout(l.site.t.Context(), 2*patience)
 	defer cancel()
-	plan := snakepit.Plan{After: e.delay}
+	e.sent = time.Now()
+	plan := snakepit.Plan{After: e.delay, Every: e.every}
 	if e.isByClock {
-		plan = snakepit.Plan{At: time.Now().Add(e.delay)}
+		plan = snakepit.Plan{At: e.sent.Add(e.delay + l.skew)}
 	}
-	for node := e.node; ctx.Err() == nil; node++ {
+	for node := e.node; ctx.Err() == nil; {
 		sent := time.Now()
-		_, err := snakepit.Submit(ctx, l.clients[node%len(l.clients)], "errand", e.arguments(), plan, e.options()...)
+		_, err := snakepit.Submit(ctx, l.clients[node%len(l.clients)], e.tool(), e.arguments(), plan, e.options()...)
 		if e.dueFrom.IsZero() && (err == nil || errdefs.MayHaveRun(err)) { // A clear refusal has stored nothing.
-			e.dueFrom = dueOf(plan, sent)
+			e.dueFrom = l.dueOf(plan, sent)
 		}
 		if err == nil {
-			e.dueBy = dueOf(plan, time.Now())
+			e.accepted = time.Now()
+			e.dueBy = l.dueOf(plan, e.accepted)
 			return
 		}
 		e.refusals = append(e.refusals, err)
+		if !e.keepsToNode {
+			node++
+		}
 		pause(ctx, 100*time.Millisecond)
 	}
 	if l.site.t.Context().Err() == nil {
@@ -111,15 +128,26 @@ func (l *errands) submit(e *errand) {
 	}
 }
 
-func dueOf(plan snakepit.Plan, stored time.Time) time.Time {
-	if plan.At.After(stored) {
-		return plan.At
+// dueOf returns a time of the test's clock. A plan's time is one of the store's clock.
+func (l *errands) dueOf(plan snakepit.Plan, stored time.Time) time.Time {
+	if at := plan.At.Add(-l.skew); at.After(stored) {
+		return at
 	}
 	return stored.Add(plan.After)
 }
 
+func (e *errand) tool() string {
+	if e.isPoison {
+		return "poison"
+	}
+	return "errand"
+}
+
 func (e *errand) arguments() map[string]any {
-	return map[string]any{"job": e.name, "seconds": e.lasts.Seconds(), "child": e.child, "after": childDelay.Seconds()}
+	if e.isPoison {
+		return map[string]any{"job": e.name}
+	}
+	return map[string]any{"job": e.name, "seconds": e.lasts.Seconds(), "until": e.until, "child": e.child, "after": childDelay.Seconds()}
 }
 
 func (e *errand) options() []snakepit.CallOption {
@@ -131,6 +159,13 @@ func (e *errand) options() []snakepit.CallOption {
 		options = append(options, snakepit.Idempotent())
 	}
 	return options
+}
+
+func (l *errands) awaitStarts(e *errand, count int) {
+	l.site.eventually(fmt.Sprintf("start %d of %s", count, e.name), func() bool {
+		starts := slices.DeleteFunc(l.readBook(), func(line errandLine) bool { return line.Job != e.name || line.Kind != "start" })
+		return len(starts) >= count
+	})
 }
 
 // finish waits until all jobs have ended, and gathers what the store and the workers say of them.
@@ -150,14 +185,36 @@ func (l *errands) finish() jobHistory {
 	}
 	for _, e := range h.errands {
 		if e.stored = stored[e.id()]; e.stored != nil {
-			e.err = e.stored.Result(l.site.t.Context(), &e.result)
+			e.ended = e.stored.Ended.Add(-l.skew)
 		}
 		delete(stored, e.id())
+		if e.isPoison {
+			h.poisons = append(h.poisons, e)
+		}
 	}
+	sideBySide(h.errands, func(e *errand) {
+		if e.stored != nil {
+			e.err = e.stored.Result(l.site.t.Context(), &e.result)
+		}
+	})
 	for id := range stored {
 		l.site.t.Errorf("the store has the job %s, which nobody has submitted", id)
 	}
 	return h
+}
+
+// sideBySide does something for each job, with enough goroutines to fill the store's transactions.
+func sideBySide(all []*errand, do func(*errand)) {
+	const goroutines = 96
+	var running sync.WaitGroup
+	for some := range slices.Chunk(all, len(all)/goroutines+1) {
+		running.Go(func() {
+			for _, e := range some {
+				do(e)
+			}
+		})
+	}
+	running.Wait()
 }
 
 // awaitEnds fails if no job ends for as long as patience. It returns all jobs by their ids.
@@ -232,7 +289,7 @@ func (e *errand) note(line errandLine) {
 	}
 	switch {
 	case line.Kind == "start":
-		e.starts = append(e.starts, at)
+		e.starts, e.workers = append(e.starts, at), append(e.workers, line.PID)
 	case line.Kind == "repeated":
 		e.repeatsByTool++
 	case e.dueBy.IsZero():

@@ -19,23 +19,33 @@ import (
 // handOver is how long after a host's death a worker may start a job that it already had.
 const handOver = 50 * time.Millisecond
 
+// anyWorker stands for the worker of an attempt that has died before it could write its start.
+const anyWorker = 0
+
 // errand is one job: its plan, and what its submitter, the workers and the store say of it.
 type errand struct {
 	name, session string
 	isIdempotent  bool
+	isPoison      bool // its tool kills its worker
 	lasts, delay  time.Duration
+	until         string        // a file whose existence ends its work before lasts is over; empty: none
+	every         time.Duration // zero: it doesn't repeat
 	isByClock     bool          // its plan has a time in place of the delay
 	child         string        // the job that its tool submits; empty: none
 	parent        *errand       // nil: the test submits it
 	node          int           // which is asked first
+	keepsToNode   bool          // no other node is asked
 	pause         time.Duration // before its submission
 
+	sent, accepted time.Time // its first submission, and the answer to its last
 	dueFrom, dueBy time.Time // it became due between these; dueBy is zero unless it was accepted
 	refusals       []error   // of its submissions
 	repeatsByTool  int       // of its submission
 	starts         []time.Time
+	workers        []int // the pid of each start
 
 	stored *snakepit.Job // nil: the store lacks it
+	ended  time.Time     // by the test's clock, as all times here
 	result string
 	err    error
 }
@@ -55,7 +65,7 @@ func (e *errand) String() string {
 	}
 	text := fmt.Sprintf("%s (session %q, idempotent %t, lasts %s, due %s to %s, starts %s", e.name, e.session, e.isIdempotent, e.lasts, clock(e.dueFrom), clock(e.dueBy), starts)
 	if e.stored != nil {
-		text += fmt.Sprintf(", %s at %s after %d attempts", e.stored.State, clock(e.stored.Ended), e.stored.Attempt)
+		text += fmt.Sprintf(", %s at %s after %d attempts", e.stored.State, clock(e.ended), e.stored.Attempt)
 	}
 	return text + ")"
 }
@@ -63,6 +73,7 @@ func (e *errand) String() string {
 // jobHistory is a whole run, after the end of all its jobs.
 type jobHistory struct {
 	errands []*errand
+	poisons []*errand // those of errands that kill their workers
 	blows   []blow
 }
 
@@ -82,10 +93,25 @@ func (h jobHistory) checkStarts(e *errand) error {
 		return nil
 	case e.dueFrom.IsZero() || e.starts[0].Before(e.dueFrom):
 		return errors.New("it has started early")
+	case e.every > 0:
+		return checkGrowingPauses(e)
 	case len(e.starts) > 1 && !e.isIdempotent:
 		return errors.New("it has run twice")
-	case len(e.starts) > 1 && h.faultBetween(e.starts[0], e.starts[1]) == "":
-		return errors.New("it has run again, and has met no fault that may fail a job")
+	}
+	for i, again := range e.starts[1:] {
+		if h.faultBetween(e.starts[i], again) == "" && !h.isPoisoned(e.workers[i], e.dueFrom, again) {
+			return errors.New("it has run again, and has met no fault that may fail a job")
+		}
+	}
+	return nil
+}
+
+// checkGrowingPauses is for a repeating job whose runs all crash. Its pauses are at least 1 s, 4 s, 16 s and so on.
+func checkGrowingPauses(e *errand) error {
+	for i, again := range e.starts[1:] {
+		if least := time.Second << (2 * i); again.Sub(e.starts[i]) < least {
+			return fmt.Errorf("its pause after crash %d is shorter than %s", i+1, least)
+		}
 	}
 	return nil
 }
@@ -96,6 +122,8 @@ func (h jobHistory) checkEnd(e *errand) error {
 	case e.stored == nil && (!e.dueBy.IsZero() || len(e.starts) > 0):
 		return errors.New("it has vanished")
 	case e.stored == nil: // Its parent has failed before it was accepted.
+		return nil
+	case e.every > 0 && e.stored.State == snakepit.JobCancelled: // The test has cancelled it.
 		return nil
 	case e.stored.State != snakepit.JobDone:
 		return h.checkFailure(e)
@@ -126,11 +154,32 @@ func (h jobHistory) checkFailure(e *errand) error {
 
 // causeOf names the last fault that may have failed a job; empty: none struck while it was under way.
 func (h jobHistory) causeOf(e *errand) string {
-	from := e.dueFrom
-	if len(e.starts) > 0 {
-		from = e.starts[len(e.starts)-1]
+	from, worker := e.dueFrom, anyWorker
+	if last := len(e.starts) - 1; last >= 0 {
+		from = e.starts[last]
+		if e.stored.Attempt <= len(e.starts) {
+			worker = e.workers[last]
+		}
 	}
-	return h.faultBetween(from, e.stored.Ended)
+	switch {
+	case e.isPoison && len(e.starts) > 0:
+		return "its own poison"
+	case errdefs.ReasonOf(e.err) == errdefs.WorkerCrashed && h.isPoisoned(worker, e.dueFrom, e.ended):
+		return "a poison job in its worker"
+	}
+	return h.faultBetween(from, e.ended)
+}
+
+// isPoisoned reports whether a poison job has killed a worker between two times.
+func (h jobHistory) isPoisoned(worker int, from, to time.Time) bool {
+	for _, p := range h.poisons {
+		for i, start := range p.starts {
+			if (worker == anyWorker || worker == p.workers[i]) && start.After(from) && start.Before(to) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (h jobHistory) faultBetween(from, to time.Time) string {
@@ -172,7 +221,7 @@ func (h jobHistory) report() string {
 		if e.repeatsByTool > 0 {
 			refusals["in a tool"] += e.repeatsByTool
 		}
-		if len(e.starts) > 1 {
+		if len(e.starts) > 1 && e.every == 0 {
 			repeated++
 		}
 		if len(e.starts) > 0 && !e.dueBy.IsZero() {
@@ -184,7 +233,7 @@ func (h jobHistory) report() string {
 }
 
 func (h jobHistory) outcomeOf(e *errand) string {
-	if e.err == nil {
+	if e.err == nil || e.stored.State == snakepit.JobCancelled {
 		return string(e.stored.State)
 	}
 	return fmt.Sprintf("%s with %s after %s, started: %t", e.stored.State, errdefs.ReasonOf(e.err), cmp.Or(h.causeOf(e), "no fault"), len(e.starts) > 0)

@@ -3,7 +3,6 @@
 package failover_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -18,11 +17,9 @@ import (
 func TestDrainedNodeMayBeSwitchedOffUnderRunningJobs(t *testing.T) {
 	slow.System(t)
 	s := startClusterWithDatabase(t)
-	load := &errands{site: s.site, clients: s.clients()}
+	load := s.newErrands()
 	for i := range 24 { // That's two rounds for the cluster's share of slots.
-		e := &errand{name: fmt.Sprint("job-", i), node: i, lasts: 4 * time.Second}
-		load.all = append(load.all, e)
-		load.submit(e)
+		load.submit(load.add(errand{node: i, lasts: 4 * time.Second}))
 	}
 	s.eventually("running jobs", func() bool { return len(load.readBook()) >= 6 })
 	victim := s.nodes[2]
@@ -59,9 +56,7 @@ func TestSubmissionIsRefusedClearlyWhileTheDatabaseIsAway(t *testing.T) {
 	s := startClusterWithDatabase(t)
 	first, sp := s.nodes[0], s.clients()[0]
 	first.tool("submit", "errand", "job=before")
-	if err := s.postgres.Crash(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	s.postgres.do(s.postgres.primary.Crash)
 	s.eventually("a warning", func() bool { return strings.Contains(first.tool("status"), "stored jobs wait") })
 
 	_, err := snakepit.Submit(t.Context(), sp, "errand", map[string]any{"job": "refused"}, snakepit.Plan{}, snakepit.CallID("refused"))
@@ -73,7 +68,7 @@ func TestSubmissionIsRefusedClearlyWhileTheDatabaseIsAway(t *testing.T) {
 	}
 	first.tool("call", "errand", "job=call")
 
-	s.restartDatabase()
+	s.postgres.do(s.postgres.primary.Up)
 	s.insist(first, "submit", "errand", "job=after", "--id", "after")
 	first.tool("result", "after")
 	if _, err := snakepit.FindJob(t.Context(), sp, "refused"); errdefs.ReasonOf(err) != errdefs.CallNotFound {

@@ -3,8 +3,6 @@
 package failover_test
 
 import (
-	"context"
-	"errors"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -16,15 +14,11 @@ import (
 
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/internal/testpostgres"
 )
 
-// database is the name of PostgreSQL's namespace.
-const database = "db"
-
 // The tests of this file submit 20 stored jobs around each fault. No job may vanish, start early, overtake one of its
-// session, or run twice unless it's idempotent. A job may fail only in a fault that is marked mayFailJobs.
-// jobmodel_test.go has the rules.
+// session, or run twice unless it's idempotent. A job may fail only in a fault that is marked mayFailJobs,
+// or in the worker that a poison job kills. jobmodel_test.go has the rules. Plain callers must never find the breaker open.
 
 func TestJobsOnSQLiteOutliveFaults(t *testing.T) {
 	slow.Test(t)
@@ -40,20 +34,42 @@ func TestJobsOnSQLiteAllSucceedWhenOnlyTheHostIsKilled(t *testing.T) {
 func TestJobsOnPostgreSQLOutliveFaults(t *testing.T) {
 	slow.System(t)
 	faults := faultsOfCluster()
-	startClusterWithDatabase(t).strikeJobs(t, faults, len(faults))
+	s := jobSite{site: newSite(t)}
+	s.postgres = startReplicatedDatabase(s.site, skewOf(jobSeed()))
+	s.configure(t, append(strictKnobs(), "job_database="+s.postgres.pooler.URL())...)
+	s.start()
+	s.strikeJobs(t, faults, len(faults))
 }
 
 // jobSite is a site that serves errands.py. Its hosts are called by their sockets, which no cut reaches.
 type jobSite struct {
 	*site
 
-	postgres *testpostgres.Server // nil: the jobs are in SQLite
+	postgres *jobDatabase // nil: the jobs are in SQLite
+}
+
+// strictKnobs let short jobs and few crashes show what the defaults show only with long jobs and many crashes.
+func strictKnobs() []string {
+	return []string{"upgrade_wait=" + upgradeWait.String(), "breaker_threshold=2"}
+}
+
+func jobSeed() uint64 {
+	seed, _ := strconv.ParseUint(os.Getenv("SNAKEPIT_TEST_SEED"), 10, 64)
+	return seed
+}
+
+// skewOf puts the database's clock ahead for an even seed, and behind for an odd one.
+func skewOf(seed uint64) time.Duration {
+	if seed%2 == 0 {
+		return 10 * time.Minute
+	}
+	return -10 * time.Minute
 }
 
 func startLoneHost(t *testing.T) jobSite {
 	t.Helper()
 	s := jobSite{site: newLoneSite(t)}
-	s.configure(t)
+	s.configure(t, strictKnobs()...)
 	s.nodes[0].begin()
 	s.nodes[0].await()
 	return s
@@ -69,37 +85,9 @@ func startClusterWithDatabase(t *testing.T) jobSite {
 func newClusterWithDatabase(t *testing.T) jobSite {
 	t.Helper()
 	s := jobSite{site: newSite(t)}
-	s.lan.plug(database)
-	s.postgres = s.startDatabase(t)
-	s.configure(t, "job_database="+s.postgres.URL())
+	s.postgres = startDatabase(s.site, 0)
+	s.configure(t, "job_database="+s.postgres.primary.URL())
 	return s
-}
-
-func (s jobSite) startDatabase(t *testing.T) (server *testpostgres.Server) {
-	t.Helper()
-	err := s.lan.inside(database, func() (err error) {
-		server, err = testpostgres.Open(t.Context(), s.lan.address(database))
-		return err
-	})
-	if errors.Is(err, testpostgres.ErrNotInstalled) {
-		t.Skip(err)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := server.Close(context.WithoutCancel(t.Context())); err != nil {
-			t.Error(err)
-		}
-	})
-	return server
-}
-
-func (s jobSite) restartDatabase() {
-	s.t.Helper()
-	if err := s.lan.inside(database, func() error { return s.postgres.Up(s.t.Context()) }); err != nil {
-		s.t.Fatal(err)
-	}
 }
 
 func (s jobSite) configure(t *testing.T, knobs ...string) {
@@ -122,10 +110,10 @@ func (s jobSite) configure(t *testing.T, knobs ...string) {
 // strikeJobs submits jobsPerFault jobs around each fault, waits for the end of all, and judges them.
 func (s jobSite) strikeJobs(t *testing.T, faults []jobFault, usualCount int) {
 	t.Helper()
-	seed, _ := strconv.ParseUint(os.Getenv("SNAKEPIT_TEST_SEED"), 10, 64)
-	count := program.Rounds(usualCount)
+	seed, count := jobSeed(), program.Rounds(usualCount)
 	t.Logf("SNAKEPIT_TEST_SEED=%d SNAKEPIT_TEST_ROUNDS=%d", seed, count)
-	load := &errands{site: s.site, clients: s.clients()}
+	load := s.newErrands()
+	stopCalls := s.startPlainCalls()
 	order := rand.New(rand.NewPCG(seed, 0))
 	var blows []blow
 	for i := range count {
@@ -135,6 +123,21 @@ func (s jobSite) strikeJobs(t *testing.T, faults []jobFault, usualCount int) {
 		dice := rand.New(rand.NewPCG(seed, uint64(i)+1))
 		blows = append(blows, s.strikeOnce(faults[i%len(faults)], load, dice))
 	}
+	t.Log(stopCalls())
+	s.judgeJobs(t, load, blows)
+}
+
+func (s jobSite) newErrands() *errands {
+	load := &errands{site: s.site, clients: s.clients()}
+	if s.postgres != nil {
+		load.skew = s.postgres.skew
+	}
+	return load
+}
+
+// judgeJobs waits for the end of all jobs, checks them, and stops the hosts.
+func (s jobSite) judgeJobs(t *testing.T, load *errands, blows []blow) {
+	t.Helper()
 	history := load.finish()
 	history.blows = blows
 	for _, err := range history.check() {

@@ -31,11 +31,33 @@ def _submit(ctx: Context, job: str, after: float) -> None:
             return
 
 
+def _work(seconds: float, until: str) -> None:
+    """Takes some seconds, or less once the file `until` exists."""
+    end = time.monotonic() + seconds
+    while (left := end - time.monotonic()) > 0 and not os.path.exists(until):
+        time.sleep(min(left, 0.05))
+
+
 @tool
-def errand(ctx: Context, job: str, seconds: float = 0, child: str = "", after: float = 0) -> str:
+def errand(
+    ctx: Context, job: str, seconds: float = 0, until: str = "", child: str = "", after: float = 0
+) -> str:
     """Returns the name of this run: the job, and the time of its start."""
     began = _note("start", job)
-    time.sleep(seconds)
+    _work(seconds, until)
     if child:
         _submit(ctx, child, after)
     return f"{job} {began}"
+
+
+@tool
+def poison(job: str) -> None:
+    """Ends its worker. It sends no SIGKILL, since the breaker counts close kills as one."""
+    _note("start", job)
+    os._exit(1)
+
+
+@tool
+def edition() -> str:
+    """Tells by which configuration the worker was started."""
+    return os.environ.get("EDITION", "")
