@@ -5,9 +5,11 @@ package failover_test
 import (
 	"cmp"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -87,6 +89,7 @@ func TestClusterOfTheLastReleaseIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
 	s.endBy(unix.SIGTERM, s.nodes...)
 }
 
+// SNAKEPIT_TEST_JOBS is the number of jobs that wait during the upgrade. Three jobs run from before it until after it.
 func TestJobsOfTheLastReleaseOutliveItsUpgradeNodeByNode(t *testing.T) {
 	slow.System(t)
 	s := newClusterWithDatabase(t)
@@ -95,12 +98,28 @@ func TestJobsOfTheLastReleaseOutliveItsUpgradeNodeByNode(t *testing.T) {
 		n.install(old)
 	}
 	s.start()
-	s.strikeJobs(t, []jobFault{{name: "an upgrade of all nodes", strike: func(jobRound) {
+	size, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_JOBS"))
+	b := startBacklog(s.newErrands(), cmp.Or(size, 500))
+	s.postgres.query("CREATE PUBLICATION changes FOR ALL TABLES")
+	stopFeeding := b.feed()
+	upgrade := s.strikeOnce(jobFault{name: "an upgrade of all nodes", strike: func(jobRound) {
 		for _, n := range s.nodes {
+			b.awaitProgress()
+			t.Logf("%s: %d jobs wait at the upgrade of %s", clock(time.Now()), b.waiting(), n.name)
 			n.install(binary)
 			n.tool("upgrade")
+			s.awaitVoters()
 		}
-	}}}, 2)
+		t.Logf("%s: all nodes are upgraded", clock(time.Now()))
+	}}, b.errands, rand.New(rand.NewPCG(jobSeed(), 0)))
+	stopFeeding()
+	b.awaitProgress()
+	if format := s.postgres.query("SELECT format FROM snakepit.store"); format != "2" {
+		t.Errorf("the store has format %s", format)
+	}
+	t.Log(b.reportPauses(upgrade.began, time.Now()))
+	b.release()
+	s.judgeJobs(t, b.errands, []blow{upgrade})
 }
 
 func TestJobsOfTheLastReleaseOnSQLiteOutliveItsUpgrade(t *testing.T) {
