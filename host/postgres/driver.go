@@ -3,6 +3,7 @@ package postgres
 import (
 	"cmp"
 	"context"
+	"database/sql"
 	"maps"
 	"strings"
 	"time"
@@ -40,7 +41,10 @@ func (driver) Open(ctx context.Context, cfg jobstore.Config) (jobstore.Store, er
 		return nil, refuseURL("job_database is no URL of PostgreSQL, or names a file that can't be read")
 	}
 	adjust(conn)
-	db := sqlstore.Database{Writer: stdlib.OpenDB(*conn), Reader: stdlib.OpenDB(*conn), IsShared: true, IsFull: isFull, Cure: cureOf}
+	db := sqlstore.Database{
+		Writer: sql.OpenDB(newPreparingConnector(*conn)), Reader: stdlib.OpenDB(unprepared(*conn)),
+		IsShared: true, IsFull: isFull, Cure: cureOf, SendAll: sendAll,
+	}
 	db.Writer.SetMaxOpenConns(connections)
 	db.Writer.SetMaxIdleConns(connections)
 	db.Reader.SetMaxOpenConns(connections)
@@ -56,10 +60,6 @@ func adjust(conn *pgx.ConnConfig) {
 	maps.DeleteFunc(conn.RuntimeParams, func(name, _ string) bool {
 		return strings.HasPrefix(name, "pool_") || strings.HasPrefix(name, "keepalives")
 	})
-	// Behind a pooler, each transaction may get another session, which lacks the last one's named statements.
-	if conn.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement {
-		conn.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
-	}
 	// After a failover, the name may lead to a replica for a while.
 	if conn.ValidateConnect == nil {
 		conn.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite

@@ -1,6 +1,7 @@
 package jobstore
 
 import (
+	"context"
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -14,8 +15,8 @@ type Run struct {
 	Timeout time.Duration // zero: the plan has none
 	// Lost is when a node got this attempt and then was lost, by Store.Now; zero: no node may have begun it.
 	Lost time.Time
-	// Stop is closed when the job is cancelled.
-	Stop <-chan struct{}
+	// Stop ends when the job is cancelled.
+	Stop context.Context //nolint:containedctx // It bounds nothing.
 	// Report notes the tool's progress. It doesn't block.
 	Report func(jobwire.Progress)
 }

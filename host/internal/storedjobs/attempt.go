@@ -5,13 +5,11 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
@@ -79,7 +77,7 @@ func (l *Layer) runCall(ctx context.Context, r driver.Request, each func(driver.
 
 // start makes the attempt's call. Its id keeps it from running twice, if a node that was taken for lost makes it too.
 func (l *Layer) start(ctx context.Context, run jobstore.Run, call storedCall) jobstore.Outcome {
-	if pool.IsDone(run.Stop) || !l.cfg.MayStart() {
+	if run.Stop.Err() != nil || !l.cfg.MayStart() {
 		return jobstore.Outcome{Verdict: jobstore.NotBegun}
 	}
 	if o := l.checkCaller(run.Job, call); o.Err != nil {
@@ -128,12 +126,10 @@ func (l *Layer) wouldKnow(ctx context.Context, run jobstore.Run, call storedCall
 
 // call returns a call's end. A cancel of the job reaches the call on whichever node it runs.
 func (l *Layer) call(ctx context.Context, r driver.Request, timeout time.Duration, run jobstore.Run) ([]byte, error) {
-	var cancelling sync.WaitGroup
-	defer cancelling.Wait()
 	ctx = callerloss.With(ctx, func() bool { return true }) // Only its id cancels the call, and not the end of this host.
 	ctx, end := context.WithTimeout(ctx, timeout)
 	defer end()
-	cancelling.Go(func() { l.cancelAtStop(ctx, r.CallID, run.Stop) })
+	defer context.AfterFunc(run.Stop, func() { l.cancel(ctx, r.CallID) })()
 	c, err := l.cfg.Engine.Open(ctx, r)
 	if err != nil {
 		return nil, err
@@ -143,13 +139,8 @@ func (l *Layer) call(ctx context.Context, r driver.Request, timeout time.Duratio
 	return m.Payload, err
 }
 
-// cancelAtStop tries until the call has ended, because a cancel may come before the call has its id.
-func (l *Layer) cancelAtStop(ctx context.Context, id string, stop <-chan struct{}) {
-	select {
-	case <-stop:
-	case <-ctx.Done():
-		return
-	}
+// cancel tries until the call has ended, because a cancel may come before the call has its id.
+func (l *Layer) cancel(ctx context.Context, id string) {
 	for {
 		_, _ = jobs.Door(l.runCall).Cancel(ctx, id)
 		if !sleep.For(ctx, cancelRetry) {

@@ -90,7 +90,7 @@ func (s *store) checkServer(ctx context.Context) error {
 	var now, setBack int64
 	var encoded []byte
 	var commits map[string]int64
-	if err := s.db.in(s.db.Writer).one(ctx, []any{&now, &setBack, &encoded}, "SELECT "+serverTime+", set_back, "+selectCommits+" FROM snakepit.store"); err != nil {
+	if err := s.db.in(direct{s.db.Writer}).one(ctx, []any{&now, &setBack, &encoded}, "SELECT "+serverTime+", set_back, "+selectCommits+" FROM snakepit.store"); err != nil {
 		return err
 	}
 	s.clock.set(now)

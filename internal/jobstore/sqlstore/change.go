@@ -1,8 +1,8 @@
 package sqlstore
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -34,7 +34,7 @@ type change struct {
 	statements
 
 	store    *store
-	tx       *sql.Tx
+	tx       transaction
 	now      int64
 	owner    string
 	paused   string
@@ -78,26 +78,37 @@ func newUnwritten() unwritten {
 	}
 }
 
-// newChange returns a change also with an error. upload is the time that its largest statements may take on their way.
-func (s *store) newChange(ctx context.Context, tx *sql.Tx, upload time.Duration) (*change, error) {
+// newChange takes the writers' lock, and reads what some steps need. It returns a change also with an error.
+func (s *store) newChange(ctx context.Context, tx transaction, steps []*step) (*change, error) {
 	c := &change{
 		statements: s.db.in(tx), store: s, tx: tx, now: s.clock.now(),
 		known: map[int64]job{}, seqOf: map[string]int64{}, usage: map[string]usage{}, unwritten: newUnwritten(),
 	}
+	if err := c.readHead(ctx, uploadTime(steps)); err != nil {
+		return c, err
+	}
+	return c, c.read(ctx, steps)
+}
+
+// readHead has its answer by the next send. upload is the time that the largest statements may take on their way.
+func (c *change) readHead(ctx context.Context, upload time.Duration) error {
 	const head = "SELECT owner, paused, (SELECT coalesce(max(seq), 0) FROM snakepit.job)"
 	if !c.isShared {
-		return c, c.one(ctx, []any{&c.owner, &c.paused, &c.lastSeq}, head+" FROM snakepit.store")
+		return c.eachLater(ctx, into(&c.owner, &c.paused, &c.lastSeq), head+" FROM snakepit.store")
 	}
-	if err := c.one(ctx, []any{&c.now}, beginShared, strconv.FormatInt((lockLoss+upload).Milliseconds(), 10)); err != nil {
-		return c, err
+	if err := c.eachLater(ctx, into(&c.now), beginShared, strconv.FormatInt((lockLoss+upload).Milliseconds(), 10)); err != nil {
+		return err
 	}
-	s.clock.set(c.now)
-	var commits []byte
+	scan := func(row Row) error {
+		c.store.clock.set(c.now)
+		var commits []byte
+		if err := row.Scan(&c.owner, &c.paused, &c.lastSeq, &c.hasInbox, &c.setBack, &commits); err != nil {
+			return err
+		}
+		return json.Unmarshal(commits, &c.commits)
+	}
 	const query = countCommit + head + ", EXISTS (SELECT FROM snakepit.inbox WHERE NOT unreadable), set_back, " + selectCommits + " FROM snakepit.store"
-	if err := c.one(ctx, []any{&c.owner, &c.paused, &c.lastSeq, &c.hasInbox, &c.setBack, &commits}, query, s.cfg.Node); err != nil {
-		return c, err
-	}
-	return c, json.Unmarshal(commits, &c.commits)
+	return c.eachLater(ctx, scan, query, c.store.cfg.Node)
 }
 
 func (c *change) checkOwner() error { return c.store.checkOwner(c.owner) }
@@ -113,25 +124,25 @@ func (s *store) checkOwner(owner string) error {
 
 // read gets the jobs that some steps name, and the usage of all their owners.
 func (c *change) read(ctx context.Context, steps []*step) error {
-	var ids, seqs []any
-	owners := map[string]bool{allOwners: true}
+	var ids, seqs [][]any
+	var owners []string
 	for _, s := range steps {
-		ids, seqs = append(ids, anyOf(s.ids)...), append(seqs, anyOf(s.seqs)...)
-		for _, owner := range s.owners {
-			owners[owner] = true
-		}
+		ids, seqs, owners = append(ids, listOf(s.ids)...), append(seqs, listOf(s.seqs)...), append(append(owners, allOwners), s.owners...)
 	}
-	for column, values := range map[string][]any{"id": ids, "seq": seqs} {
-		found, err := c.jobsBy(ctx, column, values)
-		if err != nil {
+	var found []job
+	for column, values := range map[string][][]any{"id": ids, "seq": seqs} {
+		if err := c.eachLaterIn(ctx, appendingTo(&found), "SELECT "+jobColumns+" FROM snakepit.job WHERE "+column+" IN (%s)", values); err != nil {
 			return err
 		}
-		for _, j := range found {
-			c.remember(j)
-			owners[j.owner] = true
-		}
 	}
-	return c.readUsage(ctx, slices.Collect(maps.Keys(owners)))
+	if err := cmp.Or(c.readUsage(ctx, owners), c.send(ctx)); err != nil {
+		return err
+	}
+	for _, j := range found {
+		c.remember(j)
+		owners = append(owners, j.owner)
+	}
+	return cmp.Or(c.readUsage(ctx, owners), c.send(ctx))
 }
 
 func (c *change) remember(j job) {

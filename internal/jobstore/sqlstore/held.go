@@ -1,6 +1,7 @@
 package sqlstore
 
 import (
+	"context"
 	"sync"
 
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -21,11 +22,11 @@ type heldRuns struct {
 }
 
 type heldRun struct {
-	pool      string
-	hasEnded  bool
-	stop      chan struct{}
-	isStopped bool
-	progress  *jobwire.Progress // nil: the latest report is stored
+	pool     string
+	hasEnded bool
+	stopped  context.Context //nolint:containedctx // It's jobstore.Run.Stop.
+	stop     context.CancelFunc
+	progress *jobwire.Progress // nil: the latest report is stored
 }
 
 func (h *heldRuns) count(pool string) int {
@@ -37,7 +38,9 @@ func (h *heldRuns) count(pool string) int {
 func (h *heldRuns) add(id runID, pool string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.byID[id] = &heldRun{pool: pool, stop: make(chan struct{})}
+	run := &heldRun{pool: pool}
+	run.stopped, run.stop = context.WithCancel(context.Background())
+	h.byID[id] = run
 	h.byPool[pool]++
 }
 
@@ -69,18 +72,11 @@ func (h *heldRuns) remove(id runID) {
 	h.with(id, func(*heldRun) { delete(h.byID, id) })
 }
 
-func (h *heldRuns) stop(id runID) {
-	h.with(id, func(run *heldRun) {
-		if !run.isStopped {
-			run.isStopped = true
-			close(run.stop)
-		}
-	})
-}
+func (h *heldRuns) stop(id runID) { h.with(id, func(run *heldRun) { run.stop() }) }
 
-func (h *heldRuns) stopped(id runID) (stop <-chan struct{}) {
-	h.with(id, func(run *heldRun) { stop = run.stop })
-	return stop
+func (h *heldRuns) stopped(id runID) (stopped context.Context) {
+	h.with(id, func(run *heldRun) { stopped = run.stopped })
+	return stopped
 }
 
 func (h *heldRuns) report(id runID, p jobwire.Progress) {

@@ -1,8 +1,8 @@
 package sqlstore
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
 	"encoding/json"
 
 	"github.com/snakepit-go/snakepit/internal/jobstore"
@@ -57,7 +57,7 @@ func (s *store) readInbox(ctx context.Context, last int64) (*step, error) {
 	st := &step{}
 	var seqs, unreadable []int64
 	records := map[int64]record{}
-	scan := func(rows *sql.Rows) error {
+	scan := func(rows Row) error {
 		var seq int64
 		var encoded []byte
 		var r record
@@ -78,10 +78,10 @@ func (s *store) readInbox(ctx context.Context, last int64) (*step, error) {
 		return nil, err
 	}
 	st.apply = func(ctx context.Context, c *change) error {
-		if err := c.execRows(ctx, "UPDATE snakepit.inbox SET unreadable = true WHERE seq IN (%s)", listOf(unreadable)); err != nil || len(seqs) == 0 {
+		if err := c.execRows(ctx, "UPDATE snakepit.inbox SET unreadable = true WHERE seq IN (%s)", listOf(unreadable)); err != nil {
 			return err
 		}
-		take := func(rows *sql.Rows) error {
+		take := func(rows Row) error {
 			var seq int64
 			if err := rows.Scan(&seq); err != nil {
 				return err
@@ -89,8 +89,8 @@ func (s *store) readInbox(ctx context.Context, last int64) (*step, error) {
 			c.addCommitted(records[seq])
 			return nil
 		}
-		const query = "WITH taken AS (DELETE FROM snakepit.inbox WHERE seq IN "
-		return c.each(ctx, take, query+placeholders(len(seqs))+" RETURNING seq) SELECT seq FROM taken ORDER BY seq", anyOf(seqs)...)
+		const query = "WITH taken AS (DELETE FROM snakepit.inbox WHERE seq IN (%s) RETURNING seq) SELECT seq FROM taken ORDER BY seq"
+		return cmp.Or(c.eachLaterIn(ctx, take, query, listOf(seqs)), c.send(ctx))
 	}
 	return st, nil
 }

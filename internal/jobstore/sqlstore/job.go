@@ -6,7 +6,6 @@ import (
 	"database/sql"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -73,17 +72,20 @@ const jobColumns = "seq, id, owner, pool, party, line, state, at, ready, taken, 
 
 // jobs returns the rows that a condition selects.
 func (s statements) jobs(ctx context.Context, condition string, args ...any) (all []job, err error) {
-	scan := func(rows *sql.Rows) error {
-		j, err := scanJob(rows)
-		all = append(all, j)
-		return err
-	}
-	err = s.each(ctx, scan, "SELECT "+jobColumns+" FROM snakepit.job WHERE "+condition, args...)
+	err = s.each(ctx, appendingTo(&all), "SELECT "+jobColumns+" FROM snakepit.job WHERE "+condition, args...)
 	return all, err
 }
 
+func appendingTo(all *[]job) func(Row) error {
+	return func(rows Row) error {
+		j, err := scanJob(rows)
+		*all = append(*all, j)
+		return err
+	}
+}
+
 // scanJob reads jobColumns, and then further columns.
-func scanJob(rows *sql.Rows, further ...any) (j job, err error) {
+func scanJob(rows Row, further ...any) (j job, err error) {
 	var id sql.NullString
 	var encoded []byte
 	targets := []any{&j.seq, &id, &j.owner, &j.pool, &j.party, &j.line, &j.state, &j.at, &j.ready, &j.taken, &encoded}
@@ -97,25 +99,16 @@ func scanJob(rows *sql.Rows, further ...any) (j job, err error) {
 	return j, nil
 }
 
-// jobsBy returns the rows that have one of some values in a column.
-func (s statements) jobsBy(ctx context.Context, column string, values []any) (all []job, err error) {
-	for some := range slices.Chunk(values, 64) {
-		found, err := s.jobs(ctx, column+" IN "+placeholders(len(some)), some...)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, found...)
-	}
-	return all, nil
-}
-
 // values are in the order of jobColumns, and then the tool.
 func (j job) values() []any {
 	encoded, _ := json.Marshal(j.detail) // Progress has only finite numbers.
 	if j.unreadable != nil {
 		encoded = j.unreadable
 	}
-	id := sql.NullString{String: j.id, Valid: j.id != ""}
+	var id *string
+	if j.id != "" {
+		id = new(j.id)
+	}
 	return []any{j.seq, id, j.owner, j.pool, j.party, j.line, string(j.state), j.at, j.ready, j.taken, string(encoded), j.Tool}
 }
 

@@ -2,7 +2,6 @@ package sqlstore
 
 import (
 	"context"
-	"database/sql"
 	"sync"
 	"time"
 
@@ -104,7 +103,7 @@ func (s *store) readOutcome(ctx context.Context, id string) (j job, outcome []by
 		return j, nil, err
 	}
 	err = s.read(ctx, func(ctx context.Context, db statements) error {
-		scan := func(rows *sql.Rows) (err error) {
+		scan := func(rows Row) (err error) {
 			j, err = scanJob(rows, &outcome)
 			return err
 		}

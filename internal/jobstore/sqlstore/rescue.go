@@ -3,7 +3,6 @@ package sqlstore
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"slices"
 
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -25,14 +24,14 @@ func (s *store) beat(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer rollBack(tx)
+	defer tx.close(ctx)
 	if err := s.db.in(tx).exec(ctx, "SET LOCAL idle_in_transaction_session_timeout = '5s'"); err != nil {
 		return err
 	}
 	if err := s.db.in(tx).exec(ctx, query, s.cfg.Node, s.cfg.Node, s.node, s.cfg.Owner); err != nil {
 		return err
 	}
-	return tx.Commit()
+	return tx.commit(ctx)
 }
 
 // rescue takes each running job that no live node holds, at once and beyond the node's limits, since its call may be running.
@@ -75,7 +74,7 @@ func (s *store) readLiveNodes(ctx context.Context) (map[string]bool, error) {
 	if !s.db.IsShared {
 		return live, nil
 	}
-	scan := func(rows *sql.Rows) error {
+	scan := func(rows Row) error {
 		var id string
 		err := rows.Scan(&id)
 		live[id] = true
@@ -90,8 +89,8 @@ func (s *store) adopt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer rollBack(tx)
-	c, err := s.newChange(ctx, tx, 0)
+	defer tx.close(ctx)
+	c, err := s.newChange(ctx, tx, nil)
 	switch {
 	case err != nil:
 	case c.checkOwner() != nil:
@@ -104,7 +103,7 @@ func (s *store) adopt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.commit()
+	return c.commit(ctx)
 }
 
 func (c *change) changeOwner(ctx context.Context) error {

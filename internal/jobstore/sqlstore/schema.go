@@ -2,7 +2,6 @@ package sqlstore
 
 import (
 	"context"
-	"database/sql"
 	"strings"
 	"time"
 
@@ -66,15 +65,15 @@ const lockSchema = `SELECT set_config('statement_timeout', '0', true), set_confi
 func (d *Database) openSchema(ctx context.Context, cfg jobstore.Config) error {
 	bounded, cancel := context.WithTimeout(ctx, baseTimeout)
 	defer cancel()
-	found, err := d.readFormat(bounded, d.Writer)
+	found, err := d.readFormat(bounded, direct{d.Writer})
 	if err != nil || found == format {
 		return err
 	}
-	tx, err := d.begin(ctx)
+	tx, err := d.beginDirect(ctx)
 	if err != nil {
 		return err
 	}
-	defer rollBack(tx)
+	defer tx.close(ctx)
 	if d.IsShared {
 		if err := d.in(tx).exec(bounded, lockSchema); err != nil {
 			return err
@@ -96,11 +95,11 @@ func (d *Database) openSchema(ctx context.Context, cfg jobstore.Config) error {
 	if err != nil {
 		return err
 	}
-	return tx.Commit()
+	return tx.commit(ctx)
 }
 
 // readFormat returns zero for a database without a store. On PostgreSQL it also chooses the schema.
-func (d *Database) readFormat(ctx context.Context, on queryer) (found int64, err error) {
+func (d *Database) readFormat(ctx context.Context, on runner) (found int64, err error) {
 	var exists bool
 	if d.IsShared {
 		const query = `SELECT coalesce(found, CASE WHEN to_regrole('` + usualSchema + `') IS NULL THEN '` + usualSchema + `' ELSE '` + otherSchema + `' END),
@@ -165,5 +164,3 @@ func errEarlierNodes() error {
 	e.Hint, e.RetryAfter = "repeat it after the upgrade; upgrade or remove each node that `snakepit cluster status` lists with an earlier version", time.Second
 	return e
 }
-
-func rollBack(tx *sql.Tx) { _ = tx.Rollback() } // It fails after a commit, and with a lost connection.

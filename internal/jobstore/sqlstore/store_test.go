@@ -131,7 +131,7 @@ func sessionKeepsItsOrder(r *rig) {
 		run.fail()
 	}
 	n, err := r.CancelAll(r.t.Context(), jobstore.Filter{Session: "s"}, errdefs.New(errdefs.Cancelled, "closed"))
-	<-run.Stop
+	<-run.Stop.Done()
 	if n < 3 || err != nil {
 		r.t.Errorf("%d jobs were cancelled, %v", n, err)
 	}
@@ -194,7 +194,7 @@ func repeatingJobGoesOn(r *rig) {
 	if job, err := r.Cancel(r.t.Context(), "a"); !job.IsStopping || err != nil {
 		r.t.Errorf("%+v, %v", job, err)
 	}
-	<-run.Stop
+	<-run.Stop.Done()
 	run.succeed("third")
 	r.await("a", jobwire.Cancelled)
 }
@@ -549,10 +549,10 @@ func TestNodesShareTheJobsAndTheirCancels(t *testing.T) {
 	if _, err := one.Cancel(t.Context(), "a"); err != nil {
 		t.Fatal(err)
 	}
-	<-run.Stop
+	<-run.Stop.Done()
 	other.stop()
 	rescued := one.next("a")
-	<-rescued.Stop
+	<-rescued.Stop.Done()
 	rescued.end <- jobstore.Outcome{Verdict: jobstore.NotBegun}
 	one.wantError("a", errdefs.Cancelled)
 }

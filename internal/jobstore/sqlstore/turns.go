@@ -1,8 +1,8 @@
 package sqlstore
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
 	"slices"
 
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -40,7 +40,7 @@ func (c *change) writeTurns(ctx context.Context) error {
 func (c *change) advanceLines(ctx context.Context) error {
 	const first = `(SELECT seq FROM snakepit.job WHERE line = ? AND line <> '' AND state = 'queued' ORDER BY at, seq LIMIT 1)`
 	const running = `(SELECT 1 FROM snakepit.job WHERE line = ? AND line <> '' AND state = 'running')`
-	wake := func(rows *sql.Rows) error {
+	wake := func(rows Row) error {
 		var t turn
 		var ready int64
 		err := rows.Scan(&t.pool, &t.party, &ready)
@@ -51,13 +51,16 @@ func (c *change) advanceLines(ctx context.Context) error {
 		if err := c.exec(ctx, "UPDATE snakepit.job SET ready = 0 WHERE line = ? AND line <> '' AND ready > 0 AND (seq <> "+first+" OR EXISTS "+running+")", line, line, line); err != nil {
 			return err
 		}
-		err := c.each(ctx, wake, "UPDATE snakepit.job SET ready = CASE ready WHEN 0 THEN at ELSE ready END WHERE seq = "+first+
+		err := c.eachLater(ctx, wake, "UPDATE snakepit.job SET ready = CASE ready WHEN 0 THEN at ELSE ready END WHERE seq = "+first+
 			" AND NOT EXISTS "+running+" RETURNING pool, party, ready", line, line)
 		if err != nil {
 			return err
 		}
 	}
-	return nil
+	if len(c.unwritten.lines) == 0 {
+		return nil
+	}
+	return c.send(ctx)
 }
 
 // takeReady takes as many ready jobs as this node has room for.
@@ -87,7 +90,7 @@ func (c *change) takeTurns(ctx context.Context, pool string, room int) (taken []
 		return nil, nil
 	}
 	var parties []string
-	scan := func(rows *sql.Rows) error {
+	scan := func(rows Row) error {
 		parties = append(parties, "")
 		return rows.Scan(&parties[len(parties)-1])
 	}
@@ -116,7 +119,7 @@ func (c *change) takeTurn(ctx context.Context, t turn, n int) ([]job, error) {
 	const query = "SELECT " + jobColumns + `, (SELECT bytes FROM snakepit.call c WHERE c.seq = j.seq AND length(bytes) < 4096)
 		FROM snakepit.job j WHERE pool = ? AND party = ? AND ready > 0 ORDER BY ready, seq LIMIT ?`
 	var jobs []job
-	scan := func(rows *sql.Rows) error {
+	scan := func(rows Row) error {
 		var call []byte
 		j, err := scanJob(rows, &call)
 		j.call = call
@@ -146,7 +149,7 @@ func (c *change) putOff(ctx context.Context, t turn, ready int64) error {
 func (c *change) take(ctx context.Context, j job) error {
 	if j.unreadable != nil {
 		j.state = stateUnreadable
-		err := c.readUsage(ctx, []string{j.owner, allOwners})
+		err := cmp.Or(c.readUsage(ctx, []string{j.owner, allOwners}), c.send(ctx))
 		c.put(j)
 		return err
 	}

@@ -2,7 +2,6 @@ package sqlstore
 
 import (
 	"context"
-	"database/sql"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -20,17 +19,22 @@ type usage struct{ jobs, bytes int64 }
 func (u usage) plus(v usage) usage  { return usage{u.jobs + v.jobs, u.bytes + v.bytes} }
 func (u usage) minus(v usage) usage { return usage{u.jobs - v.jobs, u.bytes - v.bytes} }
 
+// readUsage has the usage of some owners by the next send. It reads each only once.
 func (c *change) readUsage(ctx context.Context, owners []string) error {
-	scan := func(rows *sql.Rows) error {
+	var unread []string
+	for _, owner := range owners {
+		if _, isRead := c.usage[owner]; !isRead {
+			c.usage[owner], unread = usage{}, append(unread, owner)
+		}
+	}
+	scan := func(rows Row) error {
 		var owner string
 		var u usage
 		err := rows.Scan(&owner, &u.jobs, &u.bytes)
-		if !c.unwritten.owners[owner] {
-			c.usage[owner] = u
-		}
+		c.usage[owner] = u
 		return err
 	}
-	return c.each(ctx, scan, "SELECT owner, jobs, bytes FROM snakepit.usage WHERE owner IN "+placeholders(len(owners)), anyOf(owners)...)
+	return c.eachLaterIn(ctx, scan, "SELECT owner, jobs, bytes FROM snakepit.usage WHERE owner IN (%s)", listOf(unread))
 }
 
 func (c *change) count(owner string, more usage) {

@@ -2,7 +2,6 @@ package sqlstore
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"time"
 
@@ -58,7 +57,7 @@ func (s *store) callOf(ctx context.Context, j job) (call []byte, err error) {
 func (s *store) IsWithdrawn(ctx context.Context, attempt string) (isWithdrawn bool) {
 	var seq int64
 	_, _ = fmt.Sscanf(attempt, "%d-", &seq) // No job has the seq zero.
-	scan := func(rows *sql.Rows) error {
+	scan := func(rows Row) error {
 		var paused string
 		j, err := scanJob(rows, &paused)
 		isWithdrawn = err == nil && j.attemptName() == attempt && (j.id == "" || j.Stop != nil || paused != "")
@@ -90,7 +89,7 @@ func (s *store) storeOutcome(ctx context.Context, j job, o jobstore.Outcome) {
 
 // finish stores an outcome, and reports whether no other node has held its attempt.
 func (s *store) finish(ctx context.Context, ran job, o jobstore.Outcome) (isUncontested bool, err error) {
-	st := &step{seqs: []int64{ran.seq}, size: min(len(o.Result), jobwire.MaxValue)}
+	st := &step{seqs: []int64{ran.seq}, owners: []string{ran.owner}, size: min(len(o.Result), jobwire.MaxValue)}
 	st.apply = func(_ context.Context, c *change) error {
 		j := c.known[ran.seq]
 		isUncontested = j.run() == ran.run() && !j.WasLost

@@ -143,18 +143,14 @@ func (s *store) commit(ctx context.Context, steps []*step, limits map[string]int
 }
 
 func (s *store) transact(ctx context.Context, steps []*step, limits map[string]int) (refusals []error, err error) {
-	var upload time.Duration
-	for _, st := range steps {
-		upload += transferTime(int64(st.size))
-	}
-	ctx, cancel := context.WithTimeout(ctx, baseTimeout+upload)
+	ctx, cancel := context.WithTimeout(ctx, baseTimeout+uploadTime(steps))
 	defer cancel()
 	tx, err := s.db.begin(ctx)
 	if err != nil {
 		return nil, s.db.explain(err)
 	}
-	defer rollBack(tx)
-	c, err := s.newChange(ctx, tx, upload)
+	defer tx.close(ctx)
+	c, err := s.newChange(ctx, tx, steps)
 	if err == nil {
 		refusals, err = c.apply(ctx, steps)
 	}
@@ -165,14 +161,21 @@ func (s *store) transact(ctx context.Context, steps []*step, limits map[string]i
 		s.letGo(c.effects.taken)
 		return nil, s.db.explain(err)
 	}
-	return refusals, c.commit()
+	return refusals, c.commit(ctx)
+}
+
+func uploadTime(steps []*step) (upload time.Duration) {
+	for _, st := range steps {
+		upload += transferTime(int64(st.size))
+	}
+	return upload
 }
 
 // transferTime is what a statement gets beyond baseTimeout for its bytes: a second for each MiB.
 func transferTime(bytes int64) time.Duration { return time.Duration(bytes>>20) * time.Second }
 
-func (c *change) commit() error {
-	if err := c.tx.Commit(); err != nil {
+func (c *change) commit(ctx context.Context) error {
+	if err := c.tx.commit(ctx); err != nil {
 		c.store.letGo(c.effects.taken) // If they are stored as taken, the upkeep rescues them.
 		return c.store.explainCommit(err)
 	}
@@ -197,9 +200,6 @@ func (c *change) apply(ctx context.Context, steps []*step) (refusals []error, er
 	if err := c.noticeSetback(ctx); err != nil || len(steps) == 0 {
 		return nil, err
 	}
-	if err := c.read(ctx, steps); err != nil {
-		return nil, err
-	}
 	for _, st := range steps {
 		err := st.apply(ctx, c)
 		var refusal *errdefs.Error
@@ -212,10 +212,10 @@ func (c *change) apply(ctx context.Context, steps []*step) (refusals []error, er
 }
 
 func (s *store) explainCommit(err error) error {
-	if s.db.IsFull(err) {
-		return s.db.explain(err)
-	}
 	e := *errdefs.Of(s.db.explain(err))
+	if e.Reason != errdefs.HostUnreachable { // The database has answered.
+		return &e
+	}
 	e.MayHaveRun, e.Hint = true, "the change may be stored; repeat it with the same id"
 	return &e
 }
