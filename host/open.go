@@ -70,7 +70,7 @@ func (h *Host) newCall(ctx context.Context, req driver.Request) (context.Context
 // isLong reports whether the call's default deadline is stream_timeout.
 func (c *Call) isLong() bool {
 	isUpload := c.req.Input && c.req.Declared
-	return c.req.Stream || isUpload || c.req.IsPatient()
+	return c.req.Stream || isUpload || driver.IsPatient(&c.req)
 }
 
 // opened returns a call that has started, or ends it with the error that prevented the

@@ -23,10 +23,7 @@ const (
 )
 
 // IsPatient reports whether a request has the time of a job.
-func (r *Request) IsPatient() bool {
-	if len(r.Metadata) == 0 {
-		return r.Job == JobStart
-	}
+func IsPatient(r *Request) bool {
 	_, isAsked := r.Metadata[PatientKey]
 	return isAsked || r.Job == JobStart
 }

@@ -66,7 +66,7 @@ func NewTicket(p *Pool, id string, r driver.Request, line *Lineage) *Ticket {
 		isReserved: driver.IsReserved(r.Tool),
 		session:    r.Session,
 		affinity:   r.Affinity,
-		isJob:      r.IsPatient(),
+		isJob:      driver.IsPatient(&r),
 	}
 	if tracing.Has(r.Metadata) || tracing.HasBaggage(r.Metadata) {
 		t.metadata = new(maps.Clone(r.Metadata)) // a run can outlast its caller, which may then change the map

@@ -58,7 +58,7 @@ func (s jobSite) startPlainCalls() (stop func() string) {
 		calling.Go(func() {
 			for ; ctx.Err() == nil; pause(ctx, 100*time.Millisecond) {
 				var edition string
-				calls.note(c.Call(s.t.Context(), "edition", map[string]any{}, &edition, snakepit.Timeout(submitTimeout)))
+				calls.note(c.Call(s.t.Context(), "edition", map[string]any{}, &edition, snakepit.Timeout(submitTimeout))) //nolint:contextcheck // A call that has begun goes on.
 			}
 		})
 	}

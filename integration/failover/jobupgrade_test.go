@@ -60,7 +60,7 @@ func (r jobRound) upgradeUnder(n *node, e *errand) {
 	})
 	r.eventually("an upgrade that waits for jobs", func() bool {
 		pause(underWay, 200*time.Millisecond)
-		status, _ := n.try("status") // The host may be handing over.
+		status, _ := n.try("status") //nolint:contextcheck // The host may be handing over.
 		return underWay.Err() != nil || strings.Contains(status, "an upgrade waits for the running jobs")
 	})
 	pause(underWay, 3*upgradeWait)

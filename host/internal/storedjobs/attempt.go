@@ -129,7 +129,7 @@ func (l *Layer) call(ctx context.Context, r driver.Request, timeout time.Duratio
 	ctx = callerloss.With(ctx, func() bool { return true }) // Only its id cancels the call, and not the end of this host.
 	ctx, end := context.WithTimeout(ctx, timeout)
 	defer end()
-	defer context.AfterFunc(run.Stop, func() { l.cancel(ctx, r.CallID) })()
+	defer context.AfterFunc(run.Stop, func() { l.cancel(ctx, r.CallID) })() //nolint:contextcheck // Stop is only a signal.
 	c, err := l.cfg.Engine.Open(ctx, r)
 	if err != nil {
 		return nil, err

@@ -76,7 +76,8 @@ func (l *Layer) act(ctx context.Context, r request) (any, error) {
 	case jobwire.Submit, jobwire.Prepare:
 		return l.submit(ctx, r)
 	case jobwire.Defer:
-		if l.refuseWithoutStore() != nil || (r.ID != "" && l.lookups.KnowsCall(r.id(r.ID))) {
+		canStore := l.refuseWithoutStore() == nil
+		if !canStore || (r.ID != "" && l.lookups.KnowsCall(r.id(r.ID))) {
 			return jobwire.Job{}, nil
 		}
 		return l.submit(ctx, r)

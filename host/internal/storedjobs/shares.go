@@ -2,6 +2,7 @@ package storedjobs
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -18,8 +19,10 @@ const (
 	// syncs of the store and of their ids, and a long job waits where any node can take it.
 	window   = 100 * time.Millisecond
 	maxAhead = 128
-	// maxAheadBesideCallers holds while others call the pool. Large batches take the cores for milliseconds at a time.
-	maxAheadBesideCallers = 16
+	// While others call a pool, a node begins at most perCoreBesideCallers of its jobs a second for each core. A job takes the
+	// host half a millisecond, so calls keep most of the cores. Of a pause, at most longestSaving counts.
+	perCoreBesideCallers = 300
+	longestSaving        = 250 * time.Millisecond
 	// maxAway bounds the further jobs that a node takes while some of its jobs wait for their sessions, or run on other nodes.
 	maxAway = 64
 	// slotWait is how long a job waits for its share. One with its session's turn keeps that session's callers waiting.
@@ -44,6 +47,7 @@ type share struct {
 
 	ownCalls, otherCalls int64 // that the pool has received of jobs, and of others
 	hasCallers           bool  // otherCalls has grown in the last window
+	allowance            int   // how many more runs may begin in this window beside callers
 }
 
 type heldRun struct {
@@ -81,10 +85,11 @@ func (p *share) limit() int {
 		}
 	}
 	ahead := min(max(p.ended, p.lastEnded)/2, maxAhead)
+	limit := max(p.size-ofOthers, 0) + ahead + min(away, maxAway)
 	if p.hasCallers {
-		ahead = min(ahead, maxAheadBesideCallers)
+		return min(limit, len(p.held)+max(p.allowance, 0))
 	}
-	return max(p.size-ofOthers, 0) + ahead + min(away, maxAway)
+	return limit
 }
 
 // refresh begins the next window when it's time, with the pools' present sizes.
@@ -106,6 +111,7 @@ func (s *shares) refresh() {
 		p.size, p.lastEnded, p.ended = sizes[pool].Slots, int(time.Duration(p.ended)*window/age), 0
 		otherCalls := int64(sizes[pool].Calls) - p.ownCalls //nolint:gosec // It's a count.
 		p.hasCallers, p.otherCalls = otherCalls > p.otherCalls, max(otherCalls, p.otherCalls)
+		p.allowance = perCoreBesideCallers * runtime.GOMAXPROCS(0) * int(min(age, longestSaving)) / int(time.Second)
 		p.grant()
 	}
 }
@@ -134,7 +140,10 @@ func (s *shares) hold(job jobwire.Job, id string) (end func(hasRun bool)) {
 	if job.Session != "" {
 		run.since = time.Now()
 	}
-	s.change(pool, func(p *share) { p.held[id] = run })
+	s.change(pool, func(p *share) {
+		p.held[id] = run
+		p.allowance--
+	})
 	return func(hasRun bool) {
 		s.change(pool, func(p *share) {
 			delete(p.held, id)

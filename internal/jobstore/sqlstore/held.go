@@ -75,7 +75,7 @@ func (h *heldRuns) remove(id runID) {
 func (h *heldRuns) stop(id runID) { h.with(id, func(run *heldRun) { run.stop() }) }
 
 func (h *heldRuns) stopped(id runID) (stopped context.Context) {
-	h.with(id, func(run *heldRun) { stopped = run.stopped })
+	h.with(id, func(run *heldRun) { stopped = run.stopped }) //nolint:fatcontext // It only reads.
 	return stopped
 }
 
