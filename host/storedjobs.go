@@ -17,7 +17,8 @@ import (
 func (h *Host) UseStoredJobs(stored jobs.Stored) jobs.Lookups {
 	h.stored = stored
 	return jobs.Lookups{
-		Target: h.findTarget, Session: h.cfg.Registry.Session, Shares: h.jobShares, KnowsCall: h.callIDs.Knows, MarkDelivered: h.callIDs.MarkDelivered,
+		Target: h.findTarget, Session: h.cfg.Registry.Session, Shares: h.jobShares,
+		KnowsCall: h.callIDs.Knows, MarkDelivered: h.callIDs.MarkDelivered, Reserve: h.callIDs.Reserve,
 	}
 }
 

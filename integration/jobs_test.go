@@ -93,7 +93,23 @@ func TestRequestWithAKeyRunsOnceWithAndWithoutThePreference(t *testing.T) {
 	s.expect("200 1", visit, inSession, "Idempotency-Key: call", async)
 	s.expect("202", visit, inSession, "Idempotency-Key: job", async)
 	s.expect("200 2", visit, inSession, "Idempotency-Key: job")
-	s.expect("200 3", visit, inSession)
+	s.expect("409", "POST /v1/tools/who", "Idempotency-Key: job")
+	s.expect("200 2", "GET /v1/results/job")
+	for i := range 20 {
+		key := fmt.Sprint("Idempotency-Key: race-", i)
+		submitted := s.meanwhile(func() { s.expect("20", visit, inSession, key, async) })
+		if got := s.answerTo(http.MethodPost, "/v1/tools/visit", http.NoBody, inSession, key); !strings.HasPrefix(got, "200") && !strings.HasPrefix(got, "409") {
+			t.Error(got)
+		}
+		submitted()
+		s.expect(fmt.Sprintf("200 %d\n", 3+i), visit, inSession, key)
+	}
+	s.expect("200 23", visit, inSession)
+	s.expect("202", `POST /v1/tools/hold {"name": "a", "state": false}`, "Idempotency-Key: order", async)
+	s.expect("202", `POST /v1/tools/hold {"state": false, "name": "a"}`, "Idempotency-Key: order", async)
+	s.release()
+	s.expect("404", "POST /v1/tools/absent", "Idempotency-Key: refused", async)
+	s.expect("200", "POST /v1/tools/who", "Idempotency-Key: refused")
 	if status := s.must(t, "status", "-o", "json", s.dataDir); strings.Contains(status, "call_not_found") {
 		t.Errorf("the search for a job counts as a refused call: %s", status)
 	}
@@ -175,6 +191,10 @@ func TestFollowerLearnsThatItsAttemptHasFailed(t *testing.T) {
 		t.Error(got)
 	}
 	d.want(t, token, "GET /v1/jobs/a", "Prefer: wait=50", `200 application/json ["second","end"]`)
+	d.want(t, token, "GET /v1/jobs/a", "Accept: text/event-stream|Last-Event-ID: 1", `200…event: error…"status":409…!"end"`)
+
+	d.want(t, token, "POST /v1/tools/doomed", "Prefer: respond-async, wait=50|Idempotency-Key: b", "500")
+	d.want(t, token, "GET /v1/jobs/b", "Accept: application/x-ndjson", `200…{"chunk":1}…{"chunk":2}…{"error":`)
 }
 
 func TestJobsOfOneCallerLeaveCallIDsToOthers(t *testing.T) {
@@ -186,6 +206,11 @@ func TestJobsOfOneCallerLeaveCallIDsToOthers(t *testing.T) {
 		s.expect("200", "POST /v1/tools/who", "Prefer: respond-async, wait=50")
 	}
 	s.expect("200 2", "POST /v1/tools/visit", "Snakepit-Session: s", "Idempotency-Key: late")
+	s.must(t, "stop", s.dataDir)
+	token := s.token
+	s = s.steadyAt(t, "n1", s.serve(t, s.dir+"/steady.py", append(knobs("max_call_ids=100"), "--workers", "1", "-o", "json", s.dataDir)...))
+	s.token = token
+	s.expect("200 3", "POST /v1/tools/visit", "Snakepit-Session: s", "Idempotency-Key: after a restart")
 	s.expect("200 1", "POST /v1/tools/visit", "Snakepit-Session: s", "Idempotency-Key: early")
 }
 

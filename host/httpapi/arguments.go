@@ -39,8 +39,8 @@ func (c *toolCall) readArguments(ctx context.Context) (err error) {
 	if !slices.Contains([]string{http.MethodPost, http.MethodGet, http.MethodHead}, c.r.Method) {
 		return c.refuseMethod(err == nil && tool.TakesGet())
 	}
-	// Without its tool, a plain call still goes to the engine, which may have the result for its key.
-	if err != nil && (!c.isJSON() || c.async || c.Tool == jobwire.Tool || errdefs.ReasonOf(err) == errdefs.PoolStarting) {
+	// Without its tool, a plain call still goes to the engine, which may have the result or the job for its key.
+	if err != nil && (!c.isJSON() || c.Tool == jobwire.Tool || errdefs.ReasonOf(err) == errdefs.PoolStarting) {
 		return err
 	}
 	if err != nil {

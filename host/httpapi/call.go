@@ -39,7 +39,7 @@ func (a API) call(w http.ResponseWriter, r *http.Request) (err error) {
 	if c.async {
 		return c.deferCall(r.Context())
 	}
-	web.LeaveStore(r.Context())
+	web.LeaveStore(r.Context()) // The header may have the word in another meaning.
 	return c.runUnlessJob(r.Context())
 }
 

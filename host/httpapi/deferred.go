@@ -13,9 +13,11 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/web"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// keyLook bounds the search for a job with a call's key. Calls go on while the jobs' database is away.
+// keyLook bounds the search for a job with a call's key. Calls go on while the jobs' database is away, and the engine
+// refuses those whose keys are reserved.
 const keyLook = time.Second
 
 // deferCall answers a call with Prefer: respond-async. The status 202 says that the call is stored.
@@ -64,22 +66,28 @@ func (c *toolCall) runPatiently(ctx context.Context) error {
 	return c.run(ctx)
 }
 
-// runUnlessJob makes a call, or waits for the job that the same request with the same key has made.
+// runUnlessJob makes a call, or waits for the job that a request with the same key and the preference has made.
 func (c *toolCall) runUnlessJob(ctx context.Context) error {
-	if !c.Named || !c.repeatsJob(ctx) {
+	job := c.jobWithKey(ctx)
+	if !job.IsDeferred {
 		return c.run(ctx)
+	}
+	session := driver.SessionID(access.Of(ctx).Own(string(c.Session)))
+	if job.Digest != callids.Digest(driver.Request{Tool: c.Tool, Pool: cmp.Or(c.Pool, job.Pool), Session: session, Payload: c.Payload}) {
+		e := errdefs.New(errdefs.Conflict, "a job with another tool, pool, session or arguments has this key")
+		e.Hint = "to repeat that request, send what it sent; give any other call a key of its own"
+		return e
 	}
 	c.Request = driver.Request{Tool: driver.Result, CallID: c.CallID, Named: true, Stream: c.Stream}
 	return writeEnd(c.w, c.r, c.request, c.jobs())
 }
 
-func (c *toolCall) repeatsJob(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, keyLook)
-	defer cancel()
-	var job jobwire.Job
-	if c.askJobs(ctx, jobwire.Request{Op: jobwire.Get, ID: c.CallID}, &job) != nil {
-		return false
+// jobWithKey returns the zero Job if the store has none, or doesn't answer.
+func (c *toolCall) jobWithKey(ctx context.Context) (job jobwire.Job) {
+	if c.Named {
+		ctx, cancel := context.WithTimeout(ctx, keyLook)
+		defer cancel()
+		_ = c.askJobs(ctx, jobwire.Request{Op: jobwire.Get, ID: c.CallID}, &job)
 	}
-	session := driver.SessionID(access.Of(ctx).Own(string(c.Session)))
-	return job.Digest == callids.Digest(driver.Request{Tool: c.Tool, Pool: cmp.Or(c.Pool, job.Pool), Session: session, Payload: c.Payload})
+	return job
 }

@@ -21,13 +21,13 @@
 //
 //   - With "Prefer: respond-async, wait=N", a job that ends in time is answered like an ordinary call.
 //   - A request that repeats a call's key is answered like that call, whatever it prefers. A request without the preference that
-//     repeats a job waits for the job's end.
+//     repeats the key of a request with it waits for that job's end.
 //   - A submission gives 202 also if its id finds a job that has ended; the state tells.
 //   - DELETE gives 200 once the tool has stopped, and else 202. A job that had ended before keeps its result.
 //   - An operator of all pools sees each job as CALLER/ID. A JWT sees only its subject's jobs, whatever its
 //     role.
 //   - The chunks of all running jobs share a second result_memory, beyond 1 MiB each. A reader who needs a chunk that has given
-//     way gets the rest when the job is done. A job that has failed keeps no chunks.
+//     way gets the rest when the job is done. A job that has failed keeps its chunks for result_ttl at most.
 //   - The address of a repeating job gives 202 until the job is cancelled, and Prefer: wait waits only for its first run.
 //
 // # Concurrency

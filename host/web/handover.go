@@ -81,7 +81,7 @@ func (s *Server) answerOrRelay(route Route, w http.ResponseWriter, r *http.Reque
 	case isSubscription(r):
 		carrier.LeaveRequest()
 		return s.answerUntil(carrier.Left(), route, w, r)
-	case strings.HasSuffix(route.Pattern, "/tools/{tool}") && r.Header.Get("Prefer") != "": // The call may become a stored job.
+	case strings.HasSuffix(route.Pattern, "/tools/{tool}") && prefersJob(r):
 		leave := sync.OnceFunc(carrier.LeaveRequest)
 		defer leave()
 		r = r.WithContext(context.WithValue(r.Context(), leaveStoreKey{}, leave))
@@ -91,6 +91,10 @@ func (s *Server) answerOrRelay(route Route, w http.ResponseWriter, r *http.Reque
 		defer carrier.LeaveRequest()
 	}
 	return s.answer(route, w, r)
+}
+
+func prefersJob(r *http.Request) bool {
+	return strings.Contains(strings.ToLower(strings.Join(r.Header.Values("Prefer"), ",")), "respond-async")
 }
 
 type leaveStoreKey struct{}

@@ -71,7 +71,7 @@ func (b backlog) feed() (stop func()) {
 		feeding.Go(func() {
 			for isLast := false; !isLast; pause(ctx, feedPause) {
 				isLast = ctx.Err() != nil
-				b.submit(b.add(errand{node: node, keepsToNode: true, lasts: backlogJobTime, until: b.gate}))
+				b.submit(b.add(errand{node: node, keepsToNode: true, lasts: backlogJobTime, until: b.gate})) //nolint:contextcheck // A submission that has begun goes on.
 			}
 		})
 	}

@@ -77,3 +77,9 @@ def flaky(path: str) -> Iterator[str]:
     while not Path(path).exists():
         time.sleep(0.01)
     raise ValueError("once")
+
+
+@tool
+def doomed() -> Iterator[int]:
+    yield from (1, 2)
+    raise ValueError("always")

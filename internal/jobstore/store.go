@@ -45,9 +45,11 @@ type Config struct {
 	Run func(ctx context.Context, run Run) Outcome
 	// Release says that an attempt's outcome is stored, and that no other node has held the attempt. So none asks for its call again.
 	Release func(ctx context.Context, attempt string)
-	// Refusal says why no job of a tool should start now, with RetryAfter; nil: they may. It doesn't block.
-	Refusal func(pool, tool string) error
-	Log     hclog.Logger
+	// Refusal says why no job of a tool should start now, with RetryAfter; nil: they may. IsSuspect reports whether a tool was
+	// refused, and hasn't run a job since. Neither blocks.
+	Refusal   func(pool, tool string) error
+	IsSuspect func(pool, tool string) bool
+	Log       hclog.Logger
 }
 
 // Store keeps jobs, and hands each to Config.Run in its turn. It's safe for concurrent use.
@@ -97,6 +99,7 @@ type New struct {
 	Call   []byte // becomes Run.Call
 	// IsDeclared says that the result will have only the fields that its tool declares.
 	IsDeclared bool
+	IsDeferred bool // jobwire.Defer has made it, so its id is the key of a call
 	Yields     bool // the tool gives chunks
 	// SessionLeft is how long the job's session lives without a call from now, and SessionTTL from a run; zero: for ever.
 	SessionLeft, SessionTTL time.Duration

@@ -114,7 +114,9 @@ type Job struct {
 	Every    int64  `json:"every_us,omitempty"`
 	Cron     string `json:"cron,omitempty"`
 	Zone     string `json:"zone,omitempty"`
-	Digest   uint64 `json:"digest,omitempty"` // is equal for equal calls
+	// Digest is equal for equal calls. IsDeferred says that [Defer] has stored the job.
+	Digest     uint64 `json:"digest,omitempty"`
+	IsDeferred bool   `json:"deferred,omitempty"`
 
 	IsStopping bool      `json:"stopping,omitempty"` // it's cancelled, and its tool hasn't stopped yet
 	Progress   *Progress `json:"progress,omitempty"` // of a running job
@@ -124,6 +126,7 @@ type Job struct {
 	IsDeclared bool   `json:"-" msgpack:"-"` // its submitter has asked for declared fields
 	Yields     bool   `json:"-" msgpack:"-"` // its result is a list of chunks
 	Run        string `json:"-" msgpack:"-"` // is unique, changes only when an outcome is stored, and so names the attempt's call
+	FirstRun   string `json:"-" msgpack:"-"` // the Run of its first attempt
 	OutcomeOf  string `json:"-" msgpack:"-"` // the Run whose outcome the job has; empty: it has none
 }
 

@@ -135,7 +135,7 @@ func (l *lookup) readClaim(ctx context.Context) (replicated.Claim, error) {
 func (l *lookup) isUnused(c replicated.Claim) bool {
 	self := l.cfg.Claims.Self()
 	if c.Holder == self {
-		return true
+		return c.Digest != reservedDigest
 	}
 	return c.Holder.SharesClock(self) && c.Digest&onWorker != 0 && l.horizon.neverBegan(l.key, claimedAt(c))
 }

@@ -21,6 +21,9 @@ var errClaimChanged = errors.New("the id's claim has changed")
 // follow reads the call that holds a claim. It waits for nodes that are away, for as long as their
 // workers may live. Then it fails with outcome_unknown.
 func (l *lookup) follow(ctx context.Context, held replicated.Claim) (Reading, error) {
+	if held.Digest == reservedDigest {
+		return Reading{}, l.refuseReserved(ctx)
+	}
 	holderWasAway := false
 	for end := time.Now().Add(l.cfg.ResumeWait + startWait); ; {
 		mayExpire := time.Now().Add(held.Left - time.Second)

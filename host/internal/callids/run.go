@@ -222,7 +222,7 @@ func (r *namedRun) keep(result []byte, err error) {
 		err = &e
 	}
 	t, kept := r.table, describe(r.entry.Call)
-	if !jobs.IsRunID(r.entry.ID) { // The result of a stored job's attempt has its chunks.
+	if err != nil || !jobs.IsRunID(r.entry.ID) { // The result of a stored job's attempt has its chunks.
 		kept.FirstChunk, kept.Chunks = r.entry.Chunks()
 	}
 	kept.Result, kept.Error = result, errdefs.ToProto(forRepeats(err))

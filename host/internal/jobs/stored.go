@@ -52,8 +52,9 @@ type Lookups struct {
 	Session func(ctx context.Context, id driver.SessionID) (driver.Session, error)
 	// Shares describes each pool that has had a worker.
 	Shares func() map[string]Share
-	// KnowsCall and MarkDelivered are those of callids.Table.
+	// These are methods of callids.Table.
 	KnowsCall, MarkDelivered func(id string) bool
+	Reserve                  func(ctx context.Context, id string) (isFree bool, undo func(), err error)
 }
 
 // Share is the room for stored jobs in one pool.

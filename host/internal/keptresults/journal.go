@@ -47,11 +47,15 @@ type Journal struct {
 // file is open before the first result. Call [Journal.Run] next.
 func (s *Store) OpenJournal(dir string, ttl time.Duration, log hclog.Logger) *Journal {
 	j := &Journal{store: s, dir: dir, ttl: ttl, log: log, hasGrown: make(chan struct{}, 1), room: s.bytes + slack}
-	paths, deliveredUntil := filesIn(dir), map[replicated.ClaimKey]int64{}
+	paths, deliveredUntil, removedUntil := filesIn(dir), map[replicated.ClaimKey]int64{}, map[replicated.ClaimKey]int64{}
 	for _, path := range paths { // A delivery may be in any file, so all are known before the first result takes room.
 		size, _ := readFile(path, func(r *Result) { // The second reading reports the error.
-			if key := replicated.ClaimKey(r.GetKey()); r.GetDeliveredUntilMs() > deliveredUntil[key] {
-				deliveredUntil[key] = r.GetDeliveredUntilMs()
+			until := deliveredUntil
+			if r.GetDropped() {
+				until = removedUntil
+			}
+			if key := replicated.ClaimKey(r.GetKey()); r.GetDeliveredUntilMs() > until[key] {
+				until[key] = r.GetDeliveredUntilMs()
 			}
 		})
 		j.room -= size
@@ -59,8 +63,9 @@ func (s *Store) OpenJournal(dir string, ttl time.Duration, log hclog.Logger) *Jo
 	for _, path := range paths {
 		nowMs := time.Now().UnixMilli()
 		_, err := readFile(path, func(r *Result) {
-			r.Delivered = r.GetDelivered() || r.GetKeepMs() <= deliveredUntil[replicated.ClaimKey(r.GetKey())]+sameExpiryMs
-			if !isSaidByClaim(r) {
+			key := replicated.ClaimKey(r.GetKey())
+			r.Delivered = r.GetDelivered() || r.GetKeepMs() <= deliveredUntil[key]+sameExpiryMs
+			if !isSaidByClaim(r) && r.GetKeepMs() > removedUntil[key]+sameExpiryMs {
 				s.restore(r, nowMs)
 			}
 		})
@@ -213,6 +218,13 @@ func (j *Journal) add(key replicated.ClaimKey, data []byte, keep time.Duration) 
 func (j *Journal) addDelivery(key replicated.ClaimKey, expiry time.Time) {
 	if j != nil {
 		j.addFrame(frame(nil, &Result{Key: key[:], DeliveredUntilMs: expiry.UnixMilli()}))
+	}
+}
+
+// addRemoval writes that a result is forgotten, as a delivery that has dropped it. It does nothing for a nil journal.
+func (j *Journal) addRemoval(key replicated.ClaimKey, expiry time.Time) {
+	if j != nil {
+		j.addFrame(frame(nil, &Result{Key: key[:], DeliveredUntilMs: expiry.UnixMilli(), Dropped: true}))
 	}
 }
 

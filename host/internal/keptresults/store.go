@@ -205,6 +205,7 @@ func (s *Store) HasOwn(key replicated.ClaimKey) bool {
 
 // Remove forgets a result before its time.
 func (s *Store) Remove(key replicated.ClaimKey) {
+	s.journal.Load().addRemoval(key, s.Expiry(key))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.release(s.rows[key])

@@ -186,12 +186,11 @@ func judge(ctx context.Context, result []byte, err error) jobstore.Outcome {
 	}
 	e := errdefs.Of(err)
 	o := jobstore.Outcome{Err: err}
-	isMissing := e.Reason == errdefs.ToolNotFound || e.Reason == errdefs.PoolNotFound // A deploy or a client may bring it back.
 	switch {
 	case e.Ran && needsCorrection(err):
 		o.Verdict = jobstore.Rejected
 	case e.Ran:
-	case !e.MayHaveRun && (calls.Refused(err) || isMissing):
+	case !e.MayHaveRun && (calls.Refused(err) || isMissing(err)): // A deploy or a client may bring the tool back.
 		o.Verdict = jobstore.NotBegun
 	case calls.Interrupted(err) || e.Reason == errdefs.NoQuorum || ctx.Err() != nil:
 		o.Verdict = jobstore.Undecided
@@ -203,6 +202,11 @@ func judge(ctx context.Context, result []byte, err error) jobstore.Outcome {
 		o.Verdict = jobstore.Rejected
 	}
 	return o
+}
+
+func isMissing(err error) bool {
+	reason := errdefs.ReasonOf(err)
+	return reason == errdefs.ToolNotFound || reason == errdefs.PoolNotFound
 }
 
 // needsCorrection reports whether an error's class says that the same call would fail again.

@@ -46,6 +46,9 @@ func TestJobWaitsWhileItsToolIsMissing(t *testing.T) {
 		r.must(r.Call(t.Context(), jobwire.Tool, jobwire.Request{Op: jobwire.Get, ID: "a"}, &job))
 		return job.State == jobwire.Queued && job.Attempt == 0 && job.Error != nil && job.Error.Reason == "tool_not_found"
 	})
+	if again := r.submit(r, "embed", args{"text": "a"}, snakepit.Plan{}, snakepit.CallID("a")); again.Err == nil {
+		t.Errorf("a repeated submission finds %+v", again)
+	}
 	r.must(r.Close())
 
 	r.cfg.Set = with

@@ -23,7 +23,7 @@ func (l *Layer) Find(ctx context.Context, r driver.Request) (jobs.Reader, error)
 	}
 	op, action := calls.OpOf(&r), jobstore.Store.Get
 	if op == calls.Cancel {
-		action = jobstore.Store.Cancel
+		action = l.cancelJob
 	}
 	job, err := action(store, ctx, r.CallID)
 	if err != nil {
@@ -37,6 +37,9 @@ func (l *Layer) Find(ctx context.Context, r driver.Request) (jobs.Reader, error)
 	isRefused := isWhole && identity.Decode(r.Identity).HasRole() && callids.DeclaresFields(l.cfg.Engine.Tools(""), job.Tool)
 	return func(ctx context.Context, each func(driver.Message) error) ([]byte, error) {
 		f := &follower{layer: l, each: each, wantsChunks: r.Stream && !isRefused, sent: r.Skip}
+		if f.wantsChunks && job.Yields && r.Skip > 0 { // Nothing says which attempt has given the skipped chunks.
+			f.source = job.FirstRun
+		}
 		result, err := store.Await(ctx, r.CallID, func(job jobwire.Job) error { return f.see(ctx, job) })
 		switch {
 		case err != nil:

@@ -14,42 +14,53 @@ import (
 )
 
 // follower gives one reader a job's progress and chunks. It takes them from the running attempt as far as that still has them, and
-// the rest from the stored result. So no reader holds a job up, and none misses a chunk.
+// the rest from the stored result. So no reader holds a job up. The chunks of an attempt that has failed last as long as its call's result.
 type follower struct {
 	layer       *Layer
 	each        func(driver.Message) error
 	wantsChunks bool
+	yields      bool // the result is a list of chunks
 
 	sent     uint64 // how many chunks the reader has
 	source   string // the attempt that has given chunks; empty: none has
 	isLive   bool   // the attempt itself has reported progress, which is newer than the stored one
-	last     jobwire.Job
 	reported driver.Progress
 }
 
 // see is called at each look at the job. It blocks while the job's attempt can be read.
 func (f *follower) see(ctx context.Context, job jobwire.Job) error {
-	f.last = job
+	f.yields = job.Yields
 	if f.source != "" && job.Run != f.source && job.OutcomeOf != f.source {
-		e := errdefs.New(errdefs.Conflict, "the attempt that has given these chunks has failed or was replaced, and the job runs anew")
-		e.MayHaveRun, e.Hint = true, "drop the chunks, and follow the job again from its beginning"
+		e := errdefs.New(errdefs.Conflict, "the job has run anew, so the earlier chunks may be those of another attempt")
+		e.Hint = "drop the chunks, and follow the job again from its beginning"
 		return e
 	}
-	if job.Progress != nil && !f.isLive {
-		if err := f.report(driver.Progress(*job.Progress)); err != nil {
+	if attempt := attemptToRead(job); f.wantsChunks && attempt != "" && f.layer.lookups.KnowsCall(jobs.RunID(attempt)) {
+		if err := f.readAttempt(ctx, attempt); err != nil {
 			return err
 		}
 	}
-	isFirstRun := job.State == jobwire.Running && job.OutcomeOf == "" // Of a repeating job, the reader gets the last run that has ended.
-	if id := jobs.RunID(job.Run); f.wantsChunks && isFirstRun && f.layer.lookups.KnowsCall(id) {
-		return f.readAttempt(ctx, id)
+	if job.Progress == nil || f.isLive {
+		return nil
 	}
-	return nil
+	return f.report(driver.Progress(*job.Progress))
+}
+
+// attemptToRead returns the attempt whose call has what the store lacks; empty: none. Of a repeating job, the reader gets the
+// last run that has ended.
+func attemptToRead(job jobwire.Job) string {
+	switch {
+	case job.OutcomeOf == "" && job.State == jobwire.Running:
+		return job.Run
+	case job.Error != nil && job.Yields:
+		return job.OutcomeOf
+	}
+	return ""
 }
 
 // readAttempt fails only if the reader has left. The store tells how the attempt has ended.
-func (f *follower) readAttempt(ctx context.Context, id string) (left error) {
-	r := calls.Ask(calls.Fetch, id)
+func (f *follower) readAttempt(ctx context.Context, attempt string) (left error) {
+	r := calls.Ask(calls.Fetch, jobs.RunID(attempt))
 	r.Stream, r.Skip, r.Resumable = true, f.sent, true
 	_ = f.layer.runCall(ctx, r, func(m driver.Message) error {
 		switch {
@@ -57,7 +68,7 @@ func (f *follower) readAttempt(ctx context.Context, id string) (left error) {
 			f.isLive = true
 			left = f.report(*m.Progress)
 		case !m.Last:
-			f.source = f.last.Run
+			f.source = attempt
 			left = f.send(bytes.Clone(m.Payload))
 		}
 		return left
@@ -82,7 +93,7 @@ func (f *follower) send(chunk []byte) error {
 func (f *follower) end(result []byte) ([]byte, error) {
 	decoder := msgpack.NewDecoder(bytes.NewReader(result))
 	count, err := decoder.DecodeArrayLen()
-	if !f.wantsChunks || !f.last.Yields || err != nil || count < 0 { // The tool may have changed since the submission.
+	if !f.wantsChunks || !f.yields || err != nil || count < 0 { // The tool may have changed since the submission.
 		return result, nil //nolint:nilerr // It's a plain result then.
 	}
 	for i := range uint64(count) {

@@ -284,7 +284,8 @@ func (l *Layer) tryOpening(ctx context.Context) (jobstore.Store, error) {
 	joining, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	cfg := l.cfg.Store
-	cfg.Limits, cfg.Run, cfg.Release, cfg.Refusal = l.limits, l.attempt, l.release, l.pauses.refusal
+	cfg.Limits, cfg.Run, cfg.Release = l.limits, l.attempt, l.release
+	cfg.Refusal, cfg.IsSuspect = l.pauses.refusal, l.pauses.isSuspect
 	for cfg.Owner = l.cfg.Owner(); cfg.Owner == ""; cfg.Owner = l.cfg.Owner() {
 		if !sleep.For(joining, 20*time.Millisecond) {
 			return nil, errdefs.New(errdefs.NoQuorum, "this node is in no cluster yet")

@@ -63,6 +63,15 @@ func (p *pauses) note(job jobwire.Job, began time.Time, o jobstore.Outcome) {
 	}
 }
 
+// pardon forgets the crashes of a tool whose latest crashing job was cancelled.
+func (p *pauses) pardon(job jobwire.Job) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if key := (toolOfPool{job.Pool, job.Tool}); p.crashes[key].job == job.ID {
+		delete(p.crashes, key)
+	}
+}
+
 // refusal is jobstore.Config.Refusal.
 func (p *pauses) refusal(pool, tool string) error {
 	p.mu.Lock()
@@ -81,6 +90,14 @@ func (p *pauses) refusal(pool, tool string) error {
 	e := errdefs.New(errdefs.WorkerBusy, "the job waits, since %d jobs of its tool in a row have crashed their workers", last.count)
 	e.RetryAfter = left
 	return e
+}
+
+// isSuspect is jobstore.Config.IsSuspect.
+func (p *pauses) isSuspect(pool, tool string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	key := toolOfPool{pool, tool}
+	return p.crashes[key].count > 1 || time.Since(p.missing[key].at) < missingWarning
 }
 
 func (p *pauses) warnings() (all []string) {

@@ -76,15 +76,11 @@ func (l *Layer) act(ctx context.Context, r request) (any, error) {
 	case jobwire.Submit, jobwire.Prepare:
 		return l.submit(ctx, r)
 	case jobwire.Defer:
-		canStore := l.refuseWithoutStore() == nil
-		if !canStore || (r.ID != "" && l.lookups.KnowsCall(r.id(r.ID))) {
-			return jobwire.Job{}, nil
-		}
-		return l.submit(ctx, r)
+		return l.deferCall(ctx, r)
 	case jobwire.Get:
 		return l.onJob(ctx, r, jobstore.Store.Get)
 	case jobwire.Cancel:
-		return l.onJob(ctx, r, jobstore.Store.Cancel)
+		return l.onJob(ctx, r, l.cancelJob)
 	case jobwire.Retry:
 		return l.onJob(ctx, r, l.retryFor(r.caller))
 	case jobwire.List:
@@ -114,6 +110,14 @@ func (l *Layer) onJob(ctx context.Context, r request, action jobAction) (jobwire
 	}
 	job, err := action(store, ctx, r.id(r.ID))
 	return l.view(r.caller, job), err
+}
+
+func (l *Layer) cancelJob(store jobstore.Store, ctx context.Context, id string) (jobwire.Job, error) { //nolint:revive // It's a jobAction.
+	job, err := store.Cancel(ctx, id)
+	if err == nil {
+		l.pauses.pardon(job)
+	}
+	return job, err
 }
 
 // retryFor checks the caller's rights again, since a token with that name may be a narrower one by now.

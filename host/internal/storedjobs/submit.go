@@ -24,6 +24,9 @@ func (l *Layer) submit(ctx context.Context, r request) (any, error) {
 		return nil, errdefs.New(errdefs.InvalidArguments, "the request has no job")
 	}
 	job, err := l.check(ctx, r)
+	if repeated, isRepeat := l.repeatedWithoutTool(ctx, r, err); isRepeat {
+		return l.view(r.caller, repeated), nil
+	}
 	if err == nil && l.store.Load() == nil { // A job that is refused makes no store.
 		err = l.cfg.Driver.Check(job)
 	}
@@ -43,6 +46,36 @@ func (l *Layer) submit(ctx context.Context, r request) (any, error) {
 	return l.view(r.caller, stored), err
 }
 
+// deferCall answers jobwire.Defer. The key is reserved first, so that no call with it runs beside the job.
+func (l *Layer) deferCall(ctx context.Context, r request) (any, error) {
+	if canStore := l.refuseWithoutStore() == nil; !canStore {
+		return jobwire.Job{}, nil
+	}
+	if r.ID == "" {
+		return l.submit(ctx, r)
+	}
+	isFree, undo, err := l.lookups.Reserve(ctx, r.id(r.ID))
+	if !isFree || err != nil {
+		return jobwire.Job{}, err
+	}
+	job, err := l.submit(ctx, r)
+	if err != nil && !errdefs.MayHaveRun(err) {
+		undo()
+	}
+	return job, err
+}
+
+// repeatedWithoutTool finds the job that a submission repeats, if that was refused only since the job's tool has gone.
+func (l *Layer) repeatedWithoutTool(ctx context.Context, r request, refusal error) (job jobwire.Job, isRepeat bool) {
+	store := l.store.Load()
+	if !isMissing(refusal) || store == nil || r.Op == jobwire.Prepare || r.Job.Replace {
+		return job, false
+	}
+	job, err := (*store).Get(ctx, r.id(r.ID))
+	call := driver.Request{Tool: r.Job.Tool, Pool: cmp.Or(r.Job.Pool, job.Pool), Session: driver.SessionID(r.session(r.Job.Session)), Payload: r.Job.Args}
+	return job, err == nil && job.Digest == callids.Digest(call)
+}
+
 // check refuses what a call would be refused for at once, and what can't be stored.
 func (l *Layer) check(ctx context.Context, r request) (n jobstore.New, err error) {
 	id := r.id(cmp.Or(r.ID, rand.Text()))
@@ -60,7 +93,7 @@ func (l *Layer) check(ctx context.Context, r request) (n jobstore.New, err error
 	call.Call.Pool, call.Call.Idempotent = target.Pool, call.Call.Idempotent || target.Idempotent
 	n = jobstore.New{
 		ID: id, Owner: r.owner, Party: cmp.Or(call.Call.Caller, call.Call.Session, r.carrier.Caller), Plan: call.Call,
-		Digest: callids.Digest(call.request()), IsDeclared: call.Declared, Yields: target.Stream,
+		Digest: callids.Digest(call.request()), IsDeclared: call.Declared, IsDeferred: r.Op == jobwire.Defer, Yields: target.Stream,
 	}
 	n.Plan.Args = nil
 	if call.Call.Session != "" && target.Pool != "" {

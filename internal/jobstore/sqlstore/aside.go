@@ -3,19 +3,37 @@ package sqlstore
 import (
 	"context"
 	"strings"
+
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // asidePrefix and a tool's name make the party of that tool's jobs which had their turn while the tool was refused. They
-// wait there as one, so that their number costs the other jobs of their callers nothing.
+// wait there as one, so that their number costs the other jobs of their callers nothing. They go back once the tool works.
 const asidePrefix = "\x01"
 
-// refusalOfParty says why a party of jobs that stand aside goes on waiting; nil: it takes its turn.
-func (c *change) refusalOfParty(t turn) error {
+// tendAside has the turn of a party that stands aside, and reports false if that party's first jobs are to try their tool.
+func (c *change) tendAside(ctx context.Context, t turn) (isDone bool, err error) {
 	tool, isAside := strings.CutPrefix(t.party, asidePrefix)
 	if !isAside {
-		return nil
+		return false, nil
 	}
-	return c.store.cfg.Refusal(t.pool, tool)
+	if why := c.store.cfg.Refusal(t.pool, tool); why != nil {
+		return true, c.putOff(ctx, t, c.now+errdefs.Of(why).RetryAfter.Microseconds()+1)
+	}
+	if c.store.cfg.IsSuspect(t.pool, tool) {
+		return false, nil
+	}
+	jobs, err := c.firstReady(ctx, t)
+	for _, j := range jobs {
+		c.remember(j)
+		j.party, j.Party = j.Party, ""
+		c.put(j)
+	}
+	return len(jobs) > 0 || err != nil, err
+}
+
+func (c *change) firstReady(ctx context.Context, t turn) ([]job, error) {
+	return c.jobs(ctx, "pool = ? AND party = ? AND ready > 0 AND ready <= ? ORDER BY ready, seq LIMIT ?", t.pool, t.party, c.now, maxSteps)
 }
 
 func (c *change) mustStandAside(j job) bool {
@@ -24,11 +42,12 @@ func (c *change) mustStandAside(j job) bool {
 
 // setAside takes the jobs of refused tools from among a party's first ones. The party keeps its turn.
 func (c *change) setAside(ctx context.Context, t turn) error {
-	jobs, err := c.jobs(ctx, "pool = ? AND party = ? AND ready > 0 AND ready <= ? ORDER BY ready, seq LIMIT ?", t.pool, t.party, c.now, maxSteps)
+	jobs, err := c.firstReady(ctx, t)
 	for _, j := range jobs {
 		if c.mustStandAside(j) {
 			c.remember(j)
-			j.party, j.Error = asidePrefix+j.Tool, failureOf(c.store.cfg.Refusal(j.pool, j.Tool))
+			j.party, j.Party = asidePrefix+j.Tool, j.party
+			j.Error = failureOf(c.store.cfg.Refusal(j.pool, j.Tool))
 			c.put(j)
 		}
 	}

@@ -52,7 +52,10 @@ type detail struct {
 	FormerID string `json:"former_id,omitempty"` // of a job that was replaced while it ran
 
 	IsDeclared bool `json:"declared,omitempty"` // is jobstore.New.IsDeclared
+	IsDeferred bool `json:"deferred,omitempty"`
 	Yields     bool `json:"yields,omitempty"`
+
+	Party string `json:"party,omitempty"` // its own, while it stands aside
 
 	Attempt  int               `json:"attempt,omitempty"`
 	Refusals int               `json:"refusals,omitempty"` // in a row
@@ -140,7 +143,8 @@ func (j job) describe() jobwire.Job {
 		ID: cmp.Or(j.id, j.FormerID), State: j.state, Tool: j.Tool, Pool: j.pool, Session: j.Session, Caller: j.owner, Created: j.Created,
 		Attempt: j.Attempt, Attempts: j.Plan.Attempts, Every: j.Plan.Every, Cron: j.Plan.Cron, Zone: j.Plan.Zone,
 		IsStopping: j.Stop != nil, Progress: j.Progress, Error: j.Error,
-		IsDeclared: j.IsDeclared, Yields: j.Yields, Digest: j.Digest, Run: j.attemptName(),
+		IsDeclared: j.IsDeclared, Yields: j.Yields, Run: j.attemptName(), FirstRun: j.nameOfAttempt(0),
+		Digest: j.Digest, IsDeferred: j.IsDeferred,
 	}
 	if j.OutcomeSize > 0 {
 		d.OutcomeOf = j.nameOfAttempt(j.Serial - 1)

@@ -61,7 +61,8 @@ func newRig(t *testing.T, server *testpostgres.Server) *rig {
 		Path: filepath.Join(t.TempDir(), "a b?", jobstore.File), Owner: "first", Node: rand.Text(), TTL: time.Hour, MaxJobs: 1000, MaxBytes: 1 << 30,
 		Log: hclog.NewNullLogger(), Run: r.hold, AllNodesAreCurrent: func() bool { return true },
 		Release: func(_ context.Context, attempt string) { r.released.Store(attempt, true) }, Refusal: r.refusal,
-		Limits: func() map[string]int { return map[string]int{"p": int(r.room.Load())} },
+		IsSuspect: func(pool, tool string) bool { return r.refusal(pool, tool) != nil },
+		Limits:    func() map[string]int { return map[string]int{"p": int(r.room.Load())} },
 	}
 	if server != nil {
 		r.driver, r.cfg.URL = postgres.Driver(), server.URL()

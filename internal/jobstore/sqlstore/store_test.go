@@ -387,6 +387,7 @@ func refusedJobsStandAside(r *rig) {
 		submitting.Go(func() { r.submit(fmt.Sprint(i), plan{Tool: "gone"}) })
 	}
 	submitting.Wait()
+	r.submit("other caller", plan{Tool: "gone", Caller: "bob"})
 	r.submit("first of session", plan{Tool: "gone", Session: "s"})
 	r.submit("second of session", plan{Session: "s"})
 	r.wantNoRun()
@@ -394,12 +395,14 @@ func refusedJobsStandAside(r *rig) {
 		r.t.Errorf("a job that waits is %+v; %+v", job, r.summary())
 	}
 	r.refused.Store(nil)
-	r.room.Store(64)
 	var order []string
-	for range backlog + 2 {
+	for range backlog + 3 {
 		run := r.next("")
 		order = append(order, run.Job.ID)
 		run.succeed("")
+	}
+	if place := slices.Index(order, "other caller"); place > backlog/2 {
+		r.t.Errorf("another caller's job has waited for %d", place)
 	}
 	if slices.Index(order, "second of session") < slices.Index(order, "first of session") {
 		r.t.Error("a job has overtaken one of its session that stood aside")

@@ -33,7 +33,7 @@ func recordOf(n jobstore.New, now int64) (record, error) {
 	}
 	p, err := planOf(n, now)
 	d := detail{Plan: p, Tool: n.Plan.Tool, Session: n.Plan.Session, Digest: n.Digest, Created: now, Nonce: rand.Text(), CallSize: int64(len(n.Call))}
-	d.IsDeclared, d.Yields = n.IsDeclared, n.Yields
+	d.IsDeclared, d.IsDeferred, d.Yields = n.IsDeclared, n.IsDeferred, n.Yields
 	d.Sender = shorten(n.Plan.Nonce)
 	r := record{ID: n.ID, Owner: n.Owner, Pool: n.Plan.Pool, Party: n.Party, Detail: d, Replace: n.Plan.Replace, Call: n.Call}
 	if n.Plan.At == 0 && p.Cron == "" {

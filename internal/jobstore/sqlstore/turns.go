@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/internal/jobwire"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // turn is a party's place in a pool's queue. Its row has the time at which the party is next looked at: no later than its
@@ -113,8 +112,8 @@ func (c *change) takeTurns(ctx context.Context, pool string, room int) (taken []
 
 // takeTurn returns at most n of a party's ready jobs, and puts the party behind the others.
 func (c *change) takeTurn(ctx context.Context, t turn, n int) ([]job, error) {
-	if why := c.refusalOfParty(t); why != nil {
-		return nil, c.putOff(ctx, t, c.now+errdefs.Of(why).RetryAfter.Microseconds()+1)
+	if isDone, err := c.tendAside(ctx, t); isDone {
+		return nil, err
 	}
 	const query = "SELECT " + jobColumns + `, (SELECT bytes FROM snakepit.call c WHERE c.seq = j.seq AND length(bytes) < 4096)
 		FROM snakepit.job j WHERE pool = ? AND party = ? AND ready > 0 ORDER BY ready, seq LIMIT ?`

@@ -3,6 +3,9 @@ package sqlstore
 import (
 	"context"
 	"slices"
+
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // retryUnreadable queues the jobs again whose rows were mended, or which an earlier version couldn't read. Each start does that once.
@@ -27,7 +30,13 @@ func (s *store) retryUnreadable(ctx context.Context) error {
 
 func queueUnreadable(_ context.Context, c *change, current []job) error {
 	for _, j := range current {
-		if j.state == stateUnreadable {
+		switch {
+		case j.state != stateUnreadable:
+		case j.Holder != "": // It was running.
+			e := errdefs.New(errdefs.OutcomeUnknown, "the job may have run while its row couldn't be read")
+			e.MayHaveRun = true
+			c.end(j, jobwire.Failed, nil, e)
+		default:
 			c.queue(j, j.at)
 		}
 	}
