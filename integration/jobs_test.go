@@ -193,8 +193,21 @@ func TestFollowerLearnsThatItsAttemptHasFailed(t *testing.T) {
 	d.want(t, token, "GET /v1/jobs/a", "Prefer: wait=50", `200 application/json ["second","end"]`)
 	d.want(t, token, "GET /v1/jobs/a", "Accept: text/event-stream|Last-Event-ID: 1", `200…event: error…"status":409…!"end"`)
 
+	d.want(t, token, fmt.Sprintf(`POST /v1/jobs {"tool": "once", "arguments": {"path": "%s-2"}, "id": "c", "every": 1}`, signal), "", "202")
+	eventually(t, "a later run fails", func() bool { return strings.Contains(d.ask(t.Context(), token, "GET /v1/jobs/c"), `"error"`) })
+	d.want(t, token, "GET /v1/jobs/c", "Accept: application/x-ndjson", `200…{"chunk":"a"}…{"chunk":"b"}…{"done":{}}…!later`)
+
 	d.want(t, token, "POST /v1/tools/doomed", "Prefer: respond-async, wait=50|Idempotency-Key: b", "500")
 	d.want(t, token, "GET /v1/jobs/b", "Accept: application/x-ndjson", `200…{"chunk":1}…{"chunk":2}…{"error":`)
+}
+
+func TestJobOfEachKindOfGeneratorKeepsTheListOfItsChunks(t *testing.T) {
+	t.Parallel()
+	d := choreDoors(t)
+	token := d.token(t)
+	for _, tool := range []string{"count", "count_async", "count_in_batch"} {
+		d.want(t, token, "POST /v1/tools/"+tool+` {"to": 3}`, "Prefer: respond-async, wait=50", "200 application/json [0,1,2]")
+	}
 }
 
 func TestJobsOfOneCallerLeaveCallIDsToOthers(t *testing.T) {

@@ -1,7 +1,7 @@
 """Tools for stored jobs, as the doors show them."""
 
 import time
-from collections.abc import Iterator
+from collections.abc import AsyncIterator, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -83,3 +83,25 @@ def flaky(path: str) -> Iterator[str]:
 def doomed() -> Iterator[int]:
     yield from (1, 2)
     raise ValueError("always")
+
+
+@tool(idempotent=True)
+def once(path: str) -> Iterator[str]:
+    """Only the first run works."""
+    if Path(path).exists():
+        yield "later"
+        raise ValueError("again")
+    Path(path).touch()
+    yield from "ab"
+
+
+@tool
+async def count_async(to: int) -> AsyncIterator[int]:
+    for n in range(to):
+        yield n
+
+
+@tool(batch=2)
+def count_in_batch(to: list[int]) -> Iterator[list[int]]:
+    for n in range(max(to)):
+        yield [n] * len(to)

@@ -46,7 +46,7 @@ type Config struct {
 	// Release says that an attempt's outcome is stored, and that no other node has held the attempt. So none asks for its call again.
 	Release func(ctx context.Context, attempt string)
 	// Refusal says why no job of a tool should start now, with RetryAfter; nil: they may. IsSuspect reports whether a tool was
-	// refused, and hasn't run a job since. Neither blocks.
+	// refused lately, and hasn't run a job since. Neither blocks.
 	Refusal   func(pool, tool string) error
 	IsSuspect func(pool, tool string) bool
 	Log       hclog.Logger

@@ -128,6 +128,7 @@ type Job struct {
 	Run        string `json:"-" msgpack:"-"` // is unique, changes only when an outcome is stored, and so names the attempt's call
 	FirstRun   string `json:"-" msgpack:"-"` // the Run of its first attempt
 	OutcomeOf  string `json:"-" msgpack:"-"` // the Run whose outcome the job has; empty: it has none
+	HasFailed  bool   `json:"-" msgpack:"-"` // that outcome is an error
 }
 
 // Progress is the latest report of a running job.

@@ -276,7 +276,7 @@ func TestDescribeNamesTheHooksAndListsNone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Join(r.GetCapabilities(), " "); got != want+" marks_runs" || len(r.GetTools()) != 5 {
+		if got := strings.Join(r.GetCapabilities(), " "); got != want+" marks_runs gathers_streams" || len(r.GetTools()) != 5 {
 			t.Errorf("capabilities %q and %d tools; want %q", got, len(r.GetTools()), want)
 		}
 	}

@@ -102,7 +102,7 @@ def test_worker_says_which_hooks_its_adapter_has(worker: WorkerProcess, tmp_path
     bare = tmp_path / "bare"
     bare.mkdir()
     with WorkerProcess(bare, "from snakepit import tool\n@tool\ndef a(): pass") as other:
-        assert list(other.describe().capabilities) == ["lane/local", "lane/grpc"]
+        assert list(other.describe().capabilities) == ["lane/local", "lane/grpc", "gathers_streams"]
 
 
 def test_session_arrives_with_epoch_and_home(lane: LaneHost) -> None:

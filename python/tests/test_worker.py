@@ -216,7 +216,7 @@ def test_prints_reach_standard_error_and_nothing_else(start: Start) -> None:
 def test_description_is_complete(start: Start) -> None:
     d = start().describe()
     assert (d.adapter, d.sdk_version, d.runtime, d.slots) == ("Tools", __version__, "cpython", 1)
-    assert list(d.capabilities) == ["lane/local", "lane/grpc"]
+    assert list(d.capabilities) == ["lane/local", "lane/grpc", "gathers_streams"]
     names = [t.name for t in d.tools]
     assert names == sorted(names)
     count = d.tools[names.index("count")]

@@ -35,7 +35,7 @@ func (t *Table) MarkDelivered(id string) bool {
 // markDelivered lets a result give way to others. Once half of all ids are in use, the attempt of a stored job gives its id
 // back too, so that no number of jobs locks callers out.
 func (t *Table) markDelivered(id string, key replicated.ClaimKey) {
-	if !jobs.IsRunID(id) || !t.isCrowded() {
+	if !jobs.IsRunID(id) || t.idsInUse() < t.cfg.MaxIDs/2 {
 		t.kept.MarkDelivered(key)
 		return
 	}
@@ -43,8 +43,9 @@ func (t *Table) markDelivered(id string, key replicated.ClaimKey) {
 	t.shorten(key, 0, 0)
 }
 
-// isCrowded reports whether half of all ids are in use. Jobs leave the other half to calls.
-func (t *Table) isCrowded() bool {
-	half := t.cfg.MaxIDs / 2
-	return t.kept.Len() >= half || (t.cfg.Claims != nil && t.cfg.Claims.Count() >= half)
+func (t *Table) idsInUse() int {
+	if t.cfg.Claims == nil {
+		return t.kept.Len()
+	}
+	return max(t.kept.Len(), t.cfg.Claims.Count())
 }

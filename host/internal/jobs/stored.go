@@ -54,7 +54,7 @@ type Lookups struct {
 	Shares func() map[string]Share
 	// These are methods of callids.Table.
 	KnowsCall, MarkDelivered func(id string) bool
-	Reserve                  func(ctx context.Context, id string) (isFree bool, undo func(), err error)
+	Reserve                  func(ctx context.Context, id string, most time.Duration) (isFree bool, undo func(), err error)
 }
 
 // Share is the room for stored jobs in one pool.

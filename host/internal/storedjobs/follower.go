@@ -52,7 +52,7 @@ func attemptToRead(job jobwire.Job) string {
 	switch {
 	case job.OutcomeOf == "" && job.State == jobwire.Running:
 		return job.Run
-	case job.Error != nil && job.Yields:
+	case job.HasFailed && job.Yields:
 		return job.OutcomeOf
 	}
 	return ""

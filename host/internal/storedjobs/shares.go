@@ -45,9 +45,10 @@ type share struct {
 	waiting          []*waiter
 	ended, lastEnded int // in this window, and in the one before
 
-	ownCalls, otherCalls int64 // that the pool has received of jobs, and of others
-	hasCallers           bool  // otherCalls has grown in the last window
-	allowance            int   // how many more runs may begin in this window beside callers
+	calls                uint64 // that the pool has received
+	ownCalls, otherCalls int64  // those of jobs, and those of others
+	hasCallers           bool   // otherCalls has grown in the last window
+	allowance            int    // how many more runs may begin in this window beside callers
 }
 
 type heldRun struct {
@@ -109,7 +110,11 @@ func (s *shares) refresh() {
 	}
 	for pool, p := range s.byPool {
 		p.size, p.lastEnded, p.ended = sizes[pool].Slots, int(time.Duration(p.ended)*window/age), 0
-		otherCalls := int64(sizes[pool].Calls) - p.ownCalls //nolint:gosec // It's a count.
+		if sizes[pool].Calls < p.calls { // A new pool has that name.
+			p.ownCalls, p.otherCalls = 0, 0
+		}
+		p.calls = sizes[pool].Calls
+		otherCalls := int64(p.calls) - p.ownCalls //nolint:gosec // It's a count.
 		p.hasCallers, p.otherCalls = otherCalls > p.otherCalls, max(otherCalls, p.otherCalls)
 		p.allowance = perCoreBesideCallers * runtime.GOMAXPROCS(0) * int(min(age, longestSaving)) / int(time.Second)
 		p.grant()

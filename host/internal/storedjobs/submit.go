@@ -54,7 +54,7 @@ func (l *Layer) deferCall(ctx context.Context, r request) (any, error) {
 	if r.ID == "" {
 		return l.submit(ctx, r)
 	}
-	isFree, undo, err := l.lookups.Reserve(ctx, r.id(r.ID))
+	isFree, undo, err := l.lookups.Reserve(ctx, r.id(r.ID), l.cfg.Store.TTL)
 	if !isFree || err != nil {
 		return jobwire.Job{}, err
 	}
@@ -73,7 +73,8 @@ func (l *Layer) repeatedWithoutTool(ctx context.Context, r request, refusal erro
 	}
 	job, err := (*store).Get(ctx, r.id(r.ID))
 	call := driver.Request{Tool: r.Job.Tool, Pool: cmp.Or(r.Job.Pool, job.Pool), Session: driver.SessionID(r.session(r.Job.Session)), Payload: r.Job.Args}
-	return job, err == nil && job.Digest == callids.Digest(call)
+	repeatsAlike := job.Every == r.Job.Every && job.Cron == r.Job.Cron && job.Zone == r.Job.Zone
+	return job, err == nil && repeatsAlike && job.Digest == callids.Digest(call)
 }
 
 // check refuses what a call would be refused for at once, and what can't be stored.

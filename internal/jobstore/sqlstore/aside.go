@@ -26,7 +26,7 @@ func (c *change) tendAside(ctx context.Context, t turn) (isDone bool, err error)
 	jobs, err := c.firstReady(ctx, t)
 	for _, j := range jobs {
 		c.remember(j)
-		j.party, j.Party = j.Party, ""
+		j.party, j.Party, j.Error = j.Party, "", nil
 		c.put(j)
 	}
 	return len(jobs) > 0 || err != nil, err

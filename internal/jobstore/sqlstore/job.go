@@ -69,6 +69,9 @@ type detail struct {
 
 	CallSize    int64 `json:"call_size"`
 	OutcomeSize int64 `json:"outcome_size,omitempty"` // zero: it has no outcome
+	// OutcomeSerial is the Serial that followed its outcome, and HasFailed says that the outcome is an error.
+	OutcomeSerial int64 `json:"outcome_serial,omitempty"`
+	HasFailed     bool  `json:"failed,omitempty"`
 }
 
 const jobColumns = "seq, id, owner, pool, party, line, state, at, ready, taken, detail"
@@ -147,7 +150,7 @@ func (j job) describe() jobwire.Job {
 		Digest: j.Digest, IsDeferred: j.IsDeferred,
 	}
 	if j.OutcomeSize > 0 {
-		d.OutcomeOf = j.nameOfAttempt(j.Serial - 1)
+		d.OutcomeOf, d.HasFailed = j.nameOfAttempt(j.OutcomeSerial-1), j.HasFailed
 	}
 	if j.isUnfinished() {
 		d.Due = j.at

@@ -37,6 +37,11 @@ func (s *store) find(ctx context.Context, id string) (job, error) {
 	if len(found) == 0 {
 		return job{}, errNoJob(id)
 	}
+	if found[0].unreadable != nil {
+		e := errdefs.New(errdefs.Internal, "the job's row in the database can't be read, so the job doesn't run")
+		e.Hint = "`snakepit status` tells an operator what to do"
+		return job{}, e
+	}
 	return found[0], nil
 }
 

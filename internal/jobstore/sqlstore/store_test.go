@@ -373,6 +373,7 @@ func unreadableJobIsKept(r *rig) {
 	if err := db.QueryRowContext(r.t.Context(), "SELECT detail FROM "+prefix+"job WHERE id = 'bad'").Scan(&detail); !strings.HasPrefix(detail, "no JSON{") || r.summary().Queued != 0 {
 		r.t.Errorf("the row has %q, %v; %+v", detail, err, r.summary())
 	}
+	r.wantError("bad", errdefs.Internal)
 	r.exec(db, "UPDATE "+prefix+"job SET detail = substr(detail, 8) WHERE id = 'bad'")
 	r.reopen(func(*jobstore.Config) {})
 	r.next("bad").succeed("mended")
