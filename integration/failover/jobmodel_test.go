@@ -172,9 +172,10 @@ func (h jobHistory) causeOf(e *errand) string {
 
 // isPoisoned reports whether a poison job has killed a worker between two times.
 func (h jobHistory) isPoisoned(worker int, from, to time.Time) bool {
+	const dying = 2 * time.Second // A worker takes further jobs between the poison's line in the book and its end.
 	for _, p := range h.poisons {
 		for i, start := range p.starts {
-			if (worker == anyWorker || worker == p.workers[i]) && start.After(from) && start.Before(to) {
+			if (worker == anyWorker || worker == p.workers[i]) && start.Add(dying).After(from) && start.Before(to) {
 				return true
 			}
 		}
