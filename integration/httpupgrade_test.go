@@ -282,8 +282,9 @@ func TestNodesUpgradeFailsNoHTTPRequestAndTicketsHoldOnAllNodes(t *testing.T) {
 		a.hold("sent", "Snakepit-Session: b2"), a.meanwhile(a.ticks("{}", "Snakepit-Session: b3")),
 		b.hold("forwarded", "Snakepit-Session: a2"), b.meanwhile(b.ticks("{}", "Snakepit-Session: a3")),
 	}
-	b.expect("202", "POST /v1/tools/visit", "Prefer: respond-async", "Snakepit-Session: a2", "Idempotency-Key: j")
-	running = append(running, b.repeat(func(int) { b.expect("20", "GET /v1/jobs/j") }))
+	running = append(running, b.meanwhile(func() { // A cluster without a database answers at the call's end.
+		b.expect("200 1", "POST /v1/tools/visit", "Prefer: respond-async", "Snakepit-Session: a2", "Idempotency-Key: j")
+	}))
 	for range 3 {
 		a.upgrade()
 		b.upgrade()
