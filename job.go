@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"iter"
 	"slices"
 	"time"
 
@@ -30,7 +29,22 @@ type Plan struct {
 	// Replace gives this job the id of an earlier job. That job doesn't start again. A run of it ends first, unless
 	// the two have different sessions.
 	Replace bool
+	// Needs makes the job wait for other jobs; nil: it waits for none.
+	Needs *Needs
 }
+
+// Needs names up to 10,000 stored jobs of the same caller, none of which repeats. If one is replaced or expires without being
+// done, the job that needs it fails.
+type Needs struct {
+	ids    []string
+	anyEnd bool
+}
+
+// AllDone makes a job due when these jobs are done. One that fails or is cancelled blocks it, until that one is retried.
+func AllDone(ids ...string) *Needs { return &Needs{ids: slices.Clone(ids)} }
+
+// AllEnded makes a job due when these jobs have ended in any way.
+func AllEnded(ids ...string) *Needs { return &Needs{ids: slices.Clone(ids), anyEnd: true} }
 
 // JobState says how far a job has come.
 type JobState string
@@ -47,32 +61,28 @@ const (
 // Job is a stored job, as the host last described it. Cancel, Retry and Refresh update it, and aren't safe for
 // concurrent use.
 type Job struct {
-	ID       string
-	State    JobState
-	Tool     string
-	Pool     string // empty: it runs a host tool
-	Session  string
-	Caller   string // the token or JWT subject that has submitted it; empty: a program or user of the host
-	Created  time.Time
-	Due      time.Time // of its present or next run; zero once it has ended
-	Ended    time.Time
-	Attempt  int // how many attempts have ended, of this repetition
-	Attempts int // how many it may have
-	Every    time.Duration
-	Cron     string
-	Zone     string
-	Progress *Progress // of a running job; nil: it has reported none
+	ID        string
+	State     JobState
+	Tool      string
+	Pool      string // empty: it runs a host tool
+	Session   string
+	Caller    string // the token or JWT subject that has submitted it; empty: a program or user of the host
+	Created   time.Time
+	Due       time.Time // of its present or next run; zero once it has ended
+	Ended     time.Time
+	Attempt   int // how many attempts have ended, of this repetition
+	Attempts  int // how many it may have
+	Every     time.Duration
+	Cron      string
+	Zone      string
+	RunOf     string    // the repeating job of which it's a run that has ended
+	Needs     int       // how many jobs it needs
+	BlockedBy string    // one of them, which has failed or was cancelled
+	Progress  *Progress // of a running job, or how many of the jobs that it waits for have ended; nil: there is none
 	// Err has the reason and the message of its latest failure or refusal, or is nil. Result returns the whole error.
 	Err error
 
 	caller Caller
-}
-
-// JobFilter narrows [Jobs]. An empty field lets every job through.
-type JobFilter struct {
-	State   JobState
-	Session string
-	Caller  string
 }
 
 // Submit stores a job, and blocks until it's on disk. The job outlives ctx, this program and the host's crash, and never
@@ -112,30 +122,6 @@ func FindJob(ctx context.Context, c Caller, id string) (*Job, error) {
 	return job, nil
 }
 
-// Jobs lists the stored jobs that c may see: running ones, then queued ones by their due times, then ended ones, the latest
-// first. It reads a page at a time, so a job that changes meanwhile can be missed or come twice. An error ends the sequence.
-func Jobs(ctx context.Context, c Caller, filter JobFilter) iter.Seq2[*Job, error] {
-	return func(yield func(*Job, error) bool) {
-		request := jobwire.Request{Op: jobwire.List, State: jobwire.State(filter.State), Session: filter.Session, Caller: filter.Caller}
-		for {
-			var page jobwire.Page
-			if err := c.Call(ctx, jobwire.Tool, request, &page); err != nil {
-				yield(nil, jobwire.ExplainOldHost(err))
-				return
-			}
-			for _, j := range page.Jobs {
-				if !yield(jobOf(j, c), nil) {
-					return
-				}
-			}
-			if page.Next == "" {
-				return
-			}
-			request.After = page.Next
-		}
-	}
-}
-
 // Result waits for the job's end, and decodes its result into out. Of a repeating job it gives the latest run's. The job goes
 // on when ctx ends, and only ctx and [Timeout] bound the wait. Errors: call_not_found, draining at the host's stop, and the job's own.
 func (j *Job) Result(ctx context.Context, out any, opts ...CallOption) error {
@@ -152,6 +138,11 @@ func (j *Job) Refresh(ctx context.Context) error {
 // Cancel ends the job with all its repetitions. It doesn't wait for a running tool to stop. A job that has ended stays as it is.
 func (j *Job) Cancel(ctx context.Context) error {
 	return j.ask(ctx, jobwire.Request{Op: jobwire.Cancel, ID: j.ID})
+}
+
+// CancelWithNeeds also cancels the jobs that it needs, and theirs.
+func (j *Job) CancelWithNeeds(ctx context.Context) error {
+	return j.ask(ctx, jobwire.Request{Op: jobwire.Cancel, ID: j.ID, WithNeeds: true})
 }
 
 // Retry runs a failed or cancelled job again, also if it may have run. Errors: conflict for any other job.
@@ -182,22 +173,28 @@ func submissionOf(tool string, in any, plan Plan, o CallOptions) (*jobwire.Submi
 	if err := jobwire.CheckArguments(args); err != nil {
 		return nil, err
 	}
+	needs := cmp.Or(plan.Needs, &Needs{})
 	return &jobwire.Submission{
 		Tool: tool, Args: args, Pool: o.Pool, Session: o.Session, MustExist: o.MustExist, Idempotent: o.Idempotent, Metadata: o.Metadata,
 		Caller: o.Caller, Priority: o.Priority, Affinity: o.Affinity, Concurrent: o.Concurrent,
 		At: jobwire.Micros(plan.At), After: plan.After.Microseconds(), Every: plan.Every.Microseconds(), Cron: plan.Cron, Zone: plan.Zone,
 		Attempts: plan.Attempts, Timeout: plan.Timeout.Microseconds(), Replace: plan.Replace, Nonce: rand.Text(),
+		Needs: needs.ids, AnyEnd: needs.anyEnd,
 	}, nil
 }
 
 func jobOf(j jobwire.Job, c Caller) *Job {
-	job := &Job{
+	return &Job{
 		ID: j.ID, State: JobState(j.State), Tool: j.Tool, Pool: j.Pool, Session: j.Session, Caller: j.Caller,
 		Created: jobwire.Time(j.Created), Due: jobwire.Time(j.Due), Ended: jobwire.Time(j.Ended), Attempt: j.Attempt, Attempts: j.Attempts,
-		Every: time.Duration(j.Every) * time.Microsecond, Cron: j.Cron, Zone: j.Zone, Progress: (*Progress)(j.Progress), caller: c,
+		Every: time.Duration(j.Every) * time.Microsecond, Cron: j.Cron, Zone: j.Zone, RunOf: j.RunOf, Needs: j.Needs, BlockedBy: j.BlockedBy,
+		Progress: (*Progress)(j.Progress), Err: errorOfFailure(j.Error), caller: c,
 	}
-	if j.Error != nil {
-		job.Err = &errdefs.Error{Reason: errdefs.Reason(j.Error.Reason), Message: j.Error.Message}
+}
+
+func errorOfFailure(f *jobwire.Failure) error {
+	if f == nil {
+		return nil
 	}
-	return job
+	return &errdefs.Error{Reason: errdefs.Reason(f.Reason), Message: f.Message}
 }

@@ -72,7 +72,7 @@ func (t *poolTools) serve(ctx context.Context, conf *pool.Config, from driver.Wo
 	}
 	switch {
 	case inv.Tool == jobwire.Tool && t.host.stored != nil:
-		return t.serveJobs(ctx, conf.Settings.Sandbox != "", inv)
+		return t.serveJobs(ctx, conf.Settings.Sandbox != "", from, inv)
 	case conf.HostTools == nil:
 		return t.host.ServeTool(ctx, from, inv)
 	case inv.Tool == toolcatalog.ListTool:

@@ -18,8 +18,16 @@ func (h *Host) UseStoredJobs(stored jobs.Stored) jobs.Lookups {
 	h.stored = stored
 	return jobs.Lookups{
 		Target: h.findTarget, Session: h.cfg.Registry.Session, Shares: h.jobShares,
+		OwnTools: func() []driver.OfferedTool { return h.ownTools("") }, OthersTools: h.othersTools,
 		KnowsCall: h.callIDs.Knows, MarkDelivered: h.callIDs.MarkDelivered, Reserve: h.callIDs.Reserve,
 	}
+}
+
+func (h *Host) othersTools() (tools []driver.OfferedTool) {
+	for _, t := range h.catalog.All() {
+		tools = append(tools, t.OfferedTool)
+	}
+	return tools
 }
 
 func (h *Host) jobShares() map[string]jobs.Share {
@@ -182,7 +190,7 @@ func (givenAnswer) Cancel(error)                       {}
 func (givenAnswer) Done() <-chan struct{}              { return nil }
 
 // serveJobs answers a worker's call of jobwire.Tool.
-func (t *poolTools) serveJobs(ctx context.Context, isConfined bool, inv driver.Invocation) ([]byte, error) {
+func (t *poolTools) serveJobs(ctx context.Context, isConfined bool, from driver.WorkerID, inv driver.Invocation) ([]byte, error) {
 	if isConfined {
 		return nil, errdefs.New(errdefs.PermissionDenied, "a worker with a sandbox may not submit jobs")
 	}
@@ -190,7 +198,7 @@ func (t *poolTools) serveJobs(ctx context.Context, isConfined bool, inv driver.I
 	defer cancel()
 	t.host.detaching.asked.Add(1)
 	defer t.host.detaching.answered.Add(1)
-	return t.host.stored.ServeWorker(ctx, t.pool.Name(), inv)
+	return t.host.stored.ServeWorker(ctx, t.pool.Name(), t.pool.CallerOf(from, inv.ID), inv)
 }
 
 // hasDueJob is sessions.Config.HasDueJob.

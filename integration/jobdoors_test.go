@@ -198,3 +198,38 @@ func TestUpgradeWithoutAPortDoesNotWaitForARunningJob(t *testing.T) {
 	p.must(t, "jobs", "cancel", "w", data)
 	p.wantFailure(t, "the job was cancelled", "result", "w", data)
 }
+
+func TestRecordsFiltersAndNeedsByHTTPAndTheCommandLine(t *testing.T) {
+	t.Parallel()
+	d := choreDoors(t)
+	shop := d.token(t, "shop")
+	const submit, wait = "POST /v1/jobs ", "Prefer: wait=50"
+	for _, c := range [][3]string{
+		{submit + `{"tool": "need", "id": "m-1", "arguments": {"path": "` + d.dir + `/there"}}`, "", "202"},
+		{submit + `{"tool": "user", "id": "sum", "needs": ["m-1"]}`, "", `202…"needs":1`},
+		{submit + `{"tool": "user", "needs": ["absent"]}`, "", "404"},
+		{"GET /v1/jobs/m-1", wait, "500"},
+		{"GET /v1/jobs/m-1/record", "", `200…"arguments":{"path":"…"history":[{"began_at":…"reason":"python_exception"`},
+		{"GET /v1/jobs/sum", "", `202…"blocked_by":"m-1"`},
+		{"GET /v1/jobs?prefix=m-&since=2020-01-01T00:00:00Z", "", `200 application/json {"jobs":[{"id":"m-1"`},
+		{"GET /v1/jobs?since=yesterday", "", "400"},
+		{"DELETE /v1/jobs", "", "422"},
+		{"DELETE /v1/jobs?state=queued&tol=need", "", "400"},
+		{"POST /v1/jobs/retry?tool=absent", "", `200 application/json {"jobs":0}`},
+		{submit + `{"tool": "user", "id": "later", "after": "1h"}`, "", "202"},
+		{submit + `{"tool": "user", "id": "last", "needs": ["later"], "any_end": true}`, "", "202"},
+		{"DELETE /v1/jobs/last?with_needs=true", "", `200…"state":"cancelled"`},
+		{"GET /v1/jobs/later", "", "410"},
+	} {
+		d.want(t, shop, c[0], c[1], c[2])
+	}
+	d.wantOutput(t, "jobs --tool user --state queued", "blocked by shop/m-1")
+	d.wantOutput(t, "jobs show shop/m-1", "arguments", "/there", "chores.py")
+	d.write(t, "there", "")
+	d.wantOutput(t, "jobs retry --prefix shop/m- --since 1h", "retried jobs=1")
+	d.want(t, shop, "GET /v1/jobs/sum", wait, "200")
+	d.wantOutput(t, "submit user --id a --after 1h")
+	d.wantOutput(t, "submit user --id b --needs a")
+	d.wantOutput(t, "jobs cancel b --with-needs", "cancelled job=b")
+	d.wantFailure(t, "cancelled", "result", "a")
+}

@@ -12,7 +12,7 @@ func jobKnobs() []Knob {
 		},
 		{
 			Name: "job_ttl", Kind: Duration, Default: "24h", Min: "1s", Max: "8760h", Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "How long a stored job and its outcome stay after its end.",
+			Text: "How long a stored job and its outcome stay after its end. Unless you set it, a failed job and a run of a repeating job stay for 30 days, though a new job may take their id and their room.",
 			slot: in(func(s *Settings) *time.Duration { return &s.JobTTL }),
 		},
 		{

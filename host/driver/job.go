@@ -18,6 +18,8 @@ const (
 	PatientKey = "snakepit-patient"
 	// GatherKey in a stream's metadata asks for the list of its chunks as the result. The chunks are sent too.
 	GatherKey = "snakepit-gather"
+	// JobKey in the metadata of a stored job's attempt has the job's id, for the tool's log lines and spans.
+	JobKey = "snakepit-job"
 	// GathersStreams is the capability of a worker that knows GatherKey.
 	GathersStreams = "gathers_streams"
 )

@@ -43,7 +43,7 @@ type Config struct {
 	// knobs.
 	Set []string
 	// Logger gets the log of the host and of its workers. Nil: there is no log, and slog's default logger
-	// gets the few errors that no call returns, such as the SDK's about an adapter.
+	// gets the few errors that no call returns, such as the SDK's about an adapter, and those of stored jobs.
 	Logger hclog.Logger
 	// Slog is Logger for programs that log with log/slog. Only one of the two may be set.
 	Slog *slog.Logger
@@ -93,6 +93,8 @@ type Config struct {
 	// Jobs lets the host store jobs. Set it to Driver() of the package host/sqlite, or with the knob job_database to
 	// that of host/postgres. Nil: jobs are refused, and the program needs no library for a database.
 	Jobs jobstore.Driver
+	// SkipSchedules keeps the host from running and from changing the schedules that tools declare.
+	SkipSchedules bool
 	// FS has the Python code that the program carries: packs, or adapters with their modules, data and
 	// locks. Modules, and the relative paths of the knobs adapter, requirements and project, are then looked
 	// for in FS and not on disk. A start copies them to the user's cache once. Write //go:embed all:FOLDER, since

@@ -65,6 +65,11 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 		return nil, e
 	}
 	warnings = append(abandoned, next.deployWarnings()...)
+	for _, pool := range missingFrom(namesOf(next.pools), d.h.poolNames()) {
+		if warnings, err = d.checkJobs(ctx, r, pool, nil, warnings); err != nil {
+			return warnings, err
+		}
+	}
 	for _, p := range d.changedPools(next) {
 		step("trying a worker of pool " + p.Name)
 		trial, lacksGPU, err := d.h.tryPool(ctx, p, d.h.engine.CheckpointTrial(ctx, p.Name))
@@ -75,6 +80,9 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 		if err == nil && r.ProtectsSessions {
 			err = trial.refusal()
 		}
+		if err == nil {
+			warnings, err = d.checkJobs(ctx, r, p.Name, trial.tools, warnings)
+		}
 		if err != nil {
 			return warnings, err
 		}
@@ -83,6 +91,20 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 		warnings = slices.Concat(trial.warnings(), warnings, d.sharedTools(next, p.Name, trial.tools), d.changedTools(r, p.Name, trial.tools))
 	}
 	return warnings, d.checkRoom(ctx, r, next)
+}
+
+// checkJobs refuses tools that a pool's waiting jobs don't fit. For a release that protects nothing, that becomes the first warning.
+func (d *deployedPools) checkJobs(ctx context.Context, r deploy.Release, pool string, tools []driver.Tool, warnings []string) ([]string, error) {
+	misfits := d.h.misfits(ctx, pool, d.h.engine.Tools(pool), tools)
+	switch {
+	case misfits == "":
+		return warnings, nil
+	case !r.ProtectsSessions:
+		return slices.Insert(warnings, 0, misfits), nil
+	}
+	e := errdefs.New(errdefs.StartFailed, "%s", misfits)
+	e.Hint = "let the tools take those jobs too, let the jobs finish or cancel them, or pass --protect-sessions=false"
+	return warnings, e
 }
 
 // changedPools lists the pools that get other code.

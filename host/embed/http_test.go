@@ -33,7 +33,8 @@ var leastRoles = map[access.Role][]string{
 	"call": {
 		"POST /v1/tools/{tool}", "POST /v1/pools/{pool}/tools/{tool}", "GET /v1/results/{id}", "DELETE /v1/sessions/{session}", "/mcp",
 		"GET /v1/tools/{tool}", "GET /v1/pools/{pool}/tools/{tool}", "GET /v1/jobs/{id}", "DELETE /v1/jobs/{id}",
-		"/v1/tools/{tool}", "/v1/pools/{pool}/tools/{tool}", "POST /v1/jobs", "GET /v1/jobs", "POST /v1/jobs/{id}/retry",
+		"/v1/tools/{tool}", "/v1/pools/{pool}/tools/{tool}", "POST /v1/jobs", "GET /v1/jobs",
+		"DELETE /v1/jobs", "POST /v1/jobs/retry", "GET /v1/jobs/{id}/record", "POST /v1/jobs/{id}/retry",
 		"Host/Call", "Host/Stream", "Host/CloseSession", "Host/CopySession", "POST /v1/sessions/{session}/copy",
 	},
 	"operate": {

@@ -7,7 +7,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/internal/storedjobs"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -20,16 +24,19 @@ import (
 // diskReserve is the room that new jobs leave to the registry, and to the outcomes of stored jobs.
 const diskReserve = 32 << 20
 
+// defaultRecordTTL is how long a failed job stays, unless job_ttl is set.
+const defaultRecordTTL = 30 * 24 * time.Hour
+
 // jobsFormatLevel is the level of the registry's rules whose nodes read format 2 of the jobs.
 const jobsFormatLevel = 7
 
 func (h *Host) newStoredJobs() *storedjobs.Layer {
 	k := h.set.host
 	cfg := storedjobs.Config{
-		Engine: h.engine, Driver: h.cfg.Jobs, IsNode: h.node != nil, Issuer: k.JWTIssuer, Timeout: k.StreamTimeout,
+		Engine: h.engine, Driver: h.cfg.Jobs, IsNode: h.node != nil, Issuer: k.JWTIssuer, Timeout: k.StreamTimeout, SkipsSchedules: h.cfg.SkipSchedules,
 		Store: jobstore.Config{
 			URL: k.JobDatabase, Path: h.dirs.InData(jobstore.File), TTL: k.JobTTL, MaxJobs: int64(k.MaxJobs), MaxBytes: k.MaxJobBytes,
-			Log: h.logger.Named("jobs"), AllNodesAreCurrent: func() bool { return h.node == nil || h.registry.Overview().Level >= jobsFormatLevel },
+			Log: h.jobsLog(), AllNodesAreCurrent: func() bool { return h.node == nil || h.registry.Overview().Level >= jobsFormatLevel },
 		},
 		Owner:    func() string { return h.registry.Overview().Cluster },
 		MayStart: h.mayStartJobs, Token: h.tokenNamed, CheckRoom: h.checkRoomForJob, Audit: h.auditJobs,
@@ -37,10 +44,54 @@ func (h *Host) newStoredJobs() *storedjobs.Layer {
 	if h.registry != nil {
 		cfg.Store.Node = h.registry.ID()
 	}
+	cfg.Store.RecordTTL = k.JobTTL
+	if h.set.loaded.Origin("job_ttl").IsDefault() {
+		cfg.Store.RecordTTL = defaultRecordTTL
+	}
 	if k.CallIDs != "memory" {
 		cfg.IDsLast = k.ResultTTL
 	}
 	return storedjobs.New(cfg)
+}
+
+// jobsLog has the failures that no call returns, so it's there also for a host without a log.
+func (h *Host) jobsLog() hclog.Logger {
+	if notices := h.cfg.notices(); notices != nil {
+		notices.SetLevel(hclog.Error)
+		return h.logPolicy.Filter(notices).Named("jobs")
+	}
+	return h.logger.Named("jobs")
+}
+
+// misfits says which waiting jobs don't fit a pool's tools after a change, or why that isn't known; empty: all fit.
+func (h *Host) misfits(ctx context.Context, pool string, before []driver.OfferedTool, after []driver.Tool) string {
+	text, err := h.jobs.Misfits(ctx, pool, before, after)
+	if err != nil {
+		return fmt.Sprintf("the tools of pool %s change, and its waiting jobs can't be checked: %s", pool, errdefs.MessageOf(err))
+	}
+	return text
+}
+
+// reloadBesideJobs reloads a pool. If waiting jobs don't fit its tools afterwards, its last step is told again with that warning.
+func (h *Host) reloadBesideJobs(ctx context.Context, pool string, opts host.ReloadOptions) error {
+	before, last := h.engine.Tools(pool), host.ReloadProgress{Pool: pool}
+	tell := func(step host.ReloadProgress) {
+		last = step
+		if opts.Progress != nil {
+			opts.Progress(step)
+		}
+	}
+	err := h.reloadPool(ctx, pool, host.ReloadOptions{Progress: tell})
+	var after []driver.Tool
+	for _, t := range h.engine.Tools(pool) {
+		after = append(after, t.Tool)
+	}
+	last.Worker, last.Warning = "", h.misfits(ctx, pool, before, after)
+	if last.Warning != "" {
+		h.jobsLog().Error(last.Warning)
+		tell(last)
+	}
+	return err
 }
 
 // mayStartJobs is false until Start returns, and once this host or node hands its work on.

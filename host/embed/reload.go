@@ -37,7 +37,7 @@ func (h *Host) reloadWorkers(ctx context.Context, pool string, opts host.ReloadO
 	}
 	var err error
 	for _, name := range pools {
-		err = cmp.Or(err, h.reloadPool(ctx, name, opts))
+		err = cmp.Or(err, h.reloadBesideJobs(ctx, name, opts))
 	}
 	if err == nil {
 		h.noteNewWorkers()

@@ -72,6 +72,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	parts.Go(func() { h.checkReadLinks(engineCtx) })
 	parts.Go(func() { h.runLeftJobs(engineCtx) })
 	h.jobs.Start()
+	parts.Go(func() { h.jobs.KeepSchedules(engineCtx) })
 	var deploying sync.WaitGroup
 	deploying.Go(func() { h.followDeploys(engineCtx) })
 	deploying.Go(func() { h.retryUnloadable(engineCtx) })

@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/host/web"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
 )
 
 // API serves one host.
@@ -36,6 +37,9 @@ func (a API) Routes() []web.Route {
 		{Pattern: "GET /v1/results/{id}", Role: access.Call, Serve: a.fetchResult},
 		{Pattern: "POST /v1/jobs", Role: access.Call, Serve: a.submitJob},
 		{Pattern: "GET /v1/jobs", Role: access.Call, Serve: a.listJobs},
+		{Pattern: "DELETE /v1/jobs", Role: access.Call, Serve: a.changeJobs(jobwire.CancelAll)},
+		{Pattern: "POST /v1/jobs/retry", Role: access.Call, Serve: a.changeJobs(jobwire.RetryAll)},
+		{Pattern: "GET /v1/jobs/{id}/record", Role: access.Call, Serve: a.getRecord},
 		{Pattern: "POST /v1/jobs/{id}/retry", Role: access.Call, Serve: a.retryJob},
 		{Pattern: "GET /v1/jobs/{id}", Role: access.Call, Serve: a.getJob},
 		{Pattern: "DELETE /v1/jobs/{id}", Role: access.Call, Serve: a.cancelJob},

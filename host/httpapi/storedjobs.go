@@ -4,16 +4,14 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/httptool"
+	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/host/web"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -30,9 +28,7 @@ func storedJobOf(r *http.Request, job jobwire.Job) storedJob {
 
 // asNamedBy takes a caller's prefix off a job's id and session.
 func asNamedBy(p *access.Principal, job jobwire.Job) jobwire.Job {
-	prefix := strings.TrimSuffix(p.Own("."), ".")
-	job.ID, job.Session = strings.TrimPrefix(job.ID, prefix), strings.TrimPrefix(job.Session, prefix)
-	return job
+	return job.WithoutPrefix(strings.TrimSuffix(p.Own("."), "."))
 }
 
 // submitJob answers once the job is on disk.
@@ -86,44 +82,29 @@ func (a API) acceptJob(w http.ResponseWriter, r *http.Request, request jobwire.R
 	return nil
 }
 
-// listJobs answers with a page of the caller's stored jobs. An operator also learns why no job starts.
-func (a API) listJobs(w http.ResponseWriter, r *http.Request) error {
-	request, err := listRequestOf(r.URL.Query())
-	if err != nil {
+func (a API) getRecord(w http.ResponseWriter, r *http.Request) error {
+	var record jobwire.Record
+	if err := a.askJobs(r.Context(), jobwire.Request{Op: jobwire.Read, ID: r.PathValue("id")}, &record); err != nil {
 		return err
 	}
-	var page jobwire.Page
-	if err := a.askJobs(r.Context(), request, &page); err != nil {
-		return err
-	}
-	var summary jobwire.Summary
-	if access.Of(r.Context()).Has(access.Operate) {
-		err = a.askJobs(r.Context(), jobwire.Request{Op: jobwire.Summarize}, &summary)
-	}
-	if err != nil && errdefs.ReasonOf(err) != errdefs.PermissionDenied { // as for an operator of some pools
-		return err
-	}
-	list := struct {
-		Jobs   []storedJob `json:"jobs"`
-		Next   string      `json:"next,omitempty"`
-		Paused string      `json:"paused,omitempty"`
-	}{Jobs: []storedJob{}, Next: page.Next, Paused: summary.Paused}
-	for _, job := range page.Jobs {
-		list.Jobs = append(list.Jobs, storedJobOf(r, job))
-	}
-	return web.WriteJSON(w, list)
+	return web.WriteJSON(w, struct {
+		jobwire.RecordView
+
+		URL string `json:"url"`
+	}{record.View(jsontool.Result), addressOf(r, record.Job.ID)})
 }
 
-func listRequestOf(query url.Values) (jobwire.Request, error) {
-	state := query.Get("state")
-	if state != "" && !slices.Contains(jobwire.StateNames(), state) {
-		return jobwire.Request{}, web.Refusal(http.StatusBadRequest, "state in the query must be one of %s", strings.Join(jobwire.StateNames(), ", "))
+func (a API) cancelWithNeeds(w http.ResponseWriter, r *http.Request) error {
+	var job jobwire.Job
+	if err := a.askJobs(r.Context(), jobwire.Request{Op: jobwire.Cancel, ID: r.PathValue("id"), WithNeeds: true}, &job); err != nil {
+		return err
 	}
-	limit, err := numberIn(query, "limit")
-	text := func(name string) string { return strings.ToValidUTF8(query.Get(name), "?") }
-	return jobwire.Request{
-		Op: jobwire.List, State: jobwire.State(state), Session: text("session"), Caller: text("caller"), After: text("after"), Limit: int(limit),
-	}, err
+	status := http.StatusOK
+	if job.Ended == 0 {
+		status = http.StatusAccepted
+	}
+	sendState(w, r, status, job)
+	return nil
 }
 
 // askJobs sends a request to the host's stored jobs, for the principal of ctx.

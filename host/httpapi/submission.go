@@ -33,6 +33,9 @@ type submission struct {
 	Attempts uint16  `json:"attempts"`
 	Timeout  length  `json:"timeout"`
 	Replace  bool    `json:"replace"`
+
+	Needs  []string `json:"needs"`
+	AnyEnd bool     `json:"any_end"`
 }
 
 // readSubmission refuses an unknown field, since a job with a misspelt delay would run at once.
@@ -68,6 +71,7 @@ func (s submission) jobOf(req *request) (_ *jobwire.Submission, err error) {
 		Metadata: req.Metadata, Priority: int(req.Priority),
 		After: time.Duration(s.After).Microseconds(), Every: time.Duration(s.Every).Microseconds(), Cron: s.Cron, Zone: s.Zone,
 		Attempts: int(s.Attempts), Timeout: cmp.Or(time.Duration(s.Timeout), req.timeout).Microseconds(), Replace: s.Replace,
+		Needs: s.Needs, AnyEnd: s.AnyEnd,
 	}
 	if s.At != nil {
 		at, err := time.Parse(time.RFC3339, *s.At)

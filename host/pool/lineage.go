@@ -106,6 +106,14 @@ func (p *Pool) Descent(worker driver.WorkerID, call string) *Lineage {
 	return &Lineage{session: g.ticket.session, grant: g, parent: g.ticket.line}
 }
 
+// CallerOf returns the Request.Caller of a call that a worker runs; empty: it has none, or doesn't run there.
+func (p *Pool) CallerOf(worker driver.WorkerID, call string) string {
+	if g := p.runs(worker, call); g != nil {
+		return g.ticket.caller
+	}
+	return ""
+}
+
 // runs finds a running call by its worker and id; nil: there is none. A worker begins a prefetched
 // call before the host has released the call ahead of it, so prefetched calls count.
 // If calls of two sessions have the id, it finds none: either may be the wrong caller's.

@@ -15,7 +15,7 @@ type ReloadProgress struct {
 	Total    int             // workers to replace
 	Replaced int             // how many of them have a replacement in service
 	Worker   driver.WorkerID // the latest that was replaced; empty: none yet
-	// Warning names the sessions that have lost calls with their workers. Only a pool's last step has one.
+	// Warning names the sessions that have lost calls with their workers, or the stored jobs that no longer fit. Only a pool's last step has one.
 	Warning string
 }
 

@@ -32,7 +32,8 @@
 // snakepit.Submit keeps a job in memory, with a real host's rules for ids, Replace, attempts and the order in a
 // session. No clock starts it. It runs at [Host.RunJobs], or as soon as a caller waits for its result, whatever its
 // time. snakepit.Jobs and [Host.JobArgs] show what was submitted. Cron lines and quotas aren't checked, attempts
-// follow each other without a pause, and a job reports no progress.
+// follow each other without a pause, and a job reports no progress. A job runs after those that it needs, and if one
+// blocks it, its result fails with conflict. The runs of a repeating job are attempts in its record, and no jobs.
 //
 // # Errors
 //

@@ -11,7 +11,7 @@ import (
 )
 
 // RunJobs runs each queued job once, whatever its time, and blocks until all have ended. They run one after the other, in
-// the order of their due times. A repeating job is queued again, and a job that is submitted meanwhile waits for the next
+// the order of their due times, and each after those that it needs. A repeating job is queued again, and a job that is submitted meanwhile waits for the next
 // RunJobs. It returns the errors of the runs that have failed.
 func (h *Host) RunJobs(ctx context.Context) error { return h.jobs.RunAll(ctx) }
 

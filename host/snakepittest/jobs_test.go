@@ -183,3 +183,24 @@ func TestBadSubmissionIsRefused(t *testing.T) {
 		h.want(err, errdefs.CallNotFound)
 	})
 }
+
+func TestJobRunsAfterThoseThatItNeeds(t *testing.T) {
+	t.Parallel()
+	withJobHost(t, func(h *jobHost) {
+		ctx := h.t.Context()
+		late, bad := h.submit("late", snakepit.Plan{After: time.Hour}), h.submit("fail", snakepit.Plan{})
+		sum := h.submit("sum", snakepit.Plan{Needs: snakepit.AllDone(late.ID, bad.ID)})
+		h.submit("always", snakepit.Plan{Needs: snakepit.AllEnded(late.ID, bad.ID)})
+		h.want(h.RunJobs(ctx), errdefs.PythonException)
+		record, err := sum.Record(ctx)
+		h.want(err, "")
+		if !slices.Equal(h.ran, []string{"fail", "late", "always"}) || sum.BlockedBy != bad.ID || len(record.Needs) != 2 {
+			h.t.Errorf("%q have run; %+v", h.ran, sum)
+		}
+		if n, err := snakepit.RetryJobs(ctx, h, snakepit.JobFilter{Tool: "note"}); n != 1 || err != nil {
+			h.t.Errorf("%d are retried, %v", n, err)
+		}
+		h.want(sum.CancelWithNeeds(ctx), "")
+		h.want(bad.Result(ctx, nil), errdefs.Cancelled)
+	})
+}

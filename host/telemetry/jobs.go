@@ -30,7 +30,7 @@ func jobMetrics() []Metric {
 		},
 		{
 			Name: "snakepit_jobs_ended_total", Type: Counter, Unit: "{job}", Labels: []string{"state"},
-			Help: "Jobs that this host has ended as done, failed or cancelled.",
+			Help: "Jobs, and runs of repeating ones, that this host has ended as done, failed or cancelled.",
 			read: readEndedJobs,
 		},
 	}

@@ -194,3 +194,17 @@ def test_only_the_jobs_own_deadline_ends_a_wait_without_a_timeout():
         of_a_wait_in_the_tool = "DeadlineError(where=Where(tool='snakepit.result'))"
         with pytest.raises(errors.DeadlineError):
             client.submit("evaluate", {"code": of_a_wait_in_the_tool}).result()
+
+
+def test_a_job_has_a_record_and_can_wait_for_others(client, name):
+    first = client.submit("add", {"a": 1, "b": 2}, id=f"{name}-1", after=HOUR)
+    last = client.submit("add", {"a": 3, "b": 4}, id=f"{name}-2", needs=[first])
+    last.cancel(with_needs=True)
+    assert [job.state for job in client.jobs(prefix=name)] == ["cancelled"] * 2
+    assert client.retry_jobs(prefix=name, state="cancelled", since=first.created) == 2
+    assert last.result() == 7
+    record = last.record()
+    assert (record.arguments, record.result, record.needs) == ({"a": 3, "b": 4}, 7, [first.id])
+    assert [attempt.error for attempt in record.attempts] == [None]
+    with pytest.raises(ValueError, match="leave it out"):
+        client.cancel_jobs(prefix="", state="queued")

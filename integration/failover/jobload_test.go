@@ -34,9 +34,10 @@ const (
 
 // errands submits the jobs of errands.py.
 type errands struct {
-	site    *site
-	clients []*client.Client
-	skew    time.Duration // by which the store's clock is ahead of the test's, the hosts' and the workers'
+	site     *site
+	clients  []*client.Client
+	hasNeeds bool          // the last job of each submitter without a session needs its other ones
+	skew     time.Duration // by which the store's clock is ahead of the test's, the hosts' and the workers'
 
 	mu  sync.Mutex // guards all until the submissions have ended
 	all []*errand
@@ -64,6 +65,11 @@ func (l *errands) submitSome(dice *rand.Rand) (awaitAccepted func()) {
 			e.session = fmt.Sprint("session-", lane)
 		}
 		lanes[lane] = append(lanes[lane], e)
+	}
+	for _, lane := range lanes[sessionsWithJobs:] {
+		if last := len(lane) - 1; l.hasNeeds && last > 0 {
+			lane[last].needs = lane[:last]
+		}
 	}
 	var submitting sync.WaitGroup
 	l.site.t.Cleanup(submitting.Wait)
@@ -105,6 +111,11 @@ func (l *errands) submit(e *errand) {
 	plan := snakepit.Plan{After: e.delay, Every: e.every}
 	if e.isByClock {
 		plan = snakepit.Plan{At: e.sent.Add(e.delay + l.skew)}
+	}
+	var needs []string
+	for _, part := range e.needs {
+		needs = append(needs, part.name)
+		plan.Needs = snakepit.AllEnded(needs...)
 	}
 	for node := e.node; ctx.Err() == nil; {
 		sent := time.Now()
@@ -245,7 +256,9 @@ func (l *errands) list() (all map[string]*snakepit.Job, unfinished []*snakepit.J
 				l.site.t.Logf("the list of jobs: %v", err)
 				return false
 			}
-			all[job.ID] = job
+			if job.RunOf == "" {
+				all[job.ID] = job
+			}
 			if job.Ended.IsZero() {
 				unfinished = append(unfinished, job)
 			}

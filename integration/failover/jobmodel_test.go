@@ -33,6 +33,7 @@ type errand struct {
 	isByClock     bool          // its plan has a time in place of the delay
 	child         string        // the job that its tool submits; empty: none
 	parent        *errand       // nil: the test submits it
+	needs         []*errand     // must have ended before it starts
 	node          int           // which is asked first
 	keepsToNode   bool          // no other node is asked
 	pause         time.Duration // before its submission
@@ -93,6 +94,8 @@ func (h jobHistory) checkStarts(e *errand) error {
 		return nil
 	case e.dueFrom.IsZero() || e.starts[0].Before(e.dueFrom):
 		return errors.New("it has started early")
+	case slices.ContainsFunc(e.needs, func(part *errand) bool { return e.starts[0].Before(part.ended) }):
+		return errors.New("it has started before the end of a job that it needs")
 	case e.every > 0:
 		return checkGrowingPauses(e)
 	case len(e.starts) > 1 && !e.isIdempotent:

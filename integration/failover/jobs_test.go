@@ -16,7 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
-// The tests of this file submit 20 stored jobs around each fault. No job may vanish, start early, overtake one of its
+// The tests of this file submit 20 stored jobs around each fault. No job may vanish, start early or before those that it needs, overtake one of its
 // session, or run twice unless it's idempotent. A job may fail only in a fault that is marked mayFailJobs,
 // or in the worker that a poison job kills. jobmodel_test.go has the rules. Plain callers must never find the breaker open.
 
@@ -113,6 +113,7 @@ func (s jobSite) strikeJobs(t *testing.T, faults []jobFault, usualCount int) {
 	seed, count := jobSeed(), program.Rounds(usualCount)
 	t.Logf("SNAKEPIT_TEST_SEED=%d SNAKEPIT_TEST_ROUNDS=%d", seed, count)
 	load := s.newErrands()
+	load.hasNeeds = true
 	stopCalls := s.startPlainCalls()
 	order := rand.New(rand.NewPCG(seed, 0))
 	var blows []blow

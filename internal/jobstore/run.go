@@ -26,6 +26,8 @@ type Outcome struct {
 	Verdict Verdict
 	Result  []byte
 	Err     error
+	// Node and Worker have run the attempt; empty: that isn't known.
+	Node, Worker string
 }
 
 // Verdict says what follows a [Run].

@@ -35,8 +35,9 @@ type Config struct {
 	Node string
 	// AllNodesAreCurrent reports whether each node reads this version's format. Until then Open migrates nothing.
 	AllNodesAreCurrent func() bool
-	// TTL is how long a job stays after its end.
-	TTL time.Duration
+	// TTL is how long a job stays after its end. A failed one, and a run of a repeating job, stays for RecordTTL as a record,
+	// whose id and room are free for new jobs.
+	TTL, RecordTTL time.Duration
 	// MaxJobs bounds one caller's unfinished jobs, and MaxBytes the size of all its jobs.
 	MaxJobs, MaxBytes int64
 	// Limits returns how many runs of each pool this node may hold now. The empty name is that of host tools.
@@ -45,6 +46,8 @@ type Config struct {
 	Run func(ctx context.Context, run Run) Outcome
 	// Release says that an attempt's outcome is stored, and that no other node has held the attempt. So none asks for its call again.
 	Release func(ctx context.Context, attempt string)
+	// Failed tells of a stored error. isFinal is false if the job is tried again. It doesn't block.
+	Failed func(job jobwire.Job, err error, isFinal bool)
 	// Refusal says why no job of a tool should start now, with RetryAfter; nil: they may. IsSuspect reports whether a tool was
 	// refused lately, and hasn't run a job since. Neither blocks.
 	Refusal   func(pool, tool string) error
@@ -63,6 +66,8 @@ type Store interface {
 	Summary(ctx context.Context) (jobwire.Summary, error)
 	// IsWithdrawn reports whether the job of a jobwire.Job.Run was replaced, cancelled or paused since. It's false if the store can't tell.
 	IsWithdrawn(ctx context.Context, attempt string) bool
+	// EachWaiting passes the jobs that fit a filter and will run again to see, each with its New.Call, until see returns false.
+	EachWaiting(ctx context.Context, filter Filter, see func(job jobwire.Job, call []byte) bool) error
 	// Now returns the time of the database, which all times of jobs are of. It doesn't block.
 	Now() time.Time
 	// Census doesn't block.
@@ -81,10 +86,18 @@ type Jobs interface {
 	// Await blocks until a job has an outcome, and returns its result or its error. It calls see with the job at each look, also
 	// at the last, and ends with its error.
 	Await(ctx context.Context, id string, see func(jobwire.Job) error) ([]byte, error)
+	// Read gives a job's record, whose Args are New.Call.
+	Read(ctx context.Context, id string) (jobwire.Record, error)
+	// ReadNeeded gives the outcomes that the job of a jobwire.Job.Run needs.
+	ReadNeeded(ctx context.Context, attempt, after string) (jobwire.NeededPage, error)
 	Cancel(ctx context.Context, id string) (jobwire.Job, error)
+	// CancelWithNeeds also cancels the jobs that a job needs, and theirs.
+	CancelWithNeeds(ctx context.Context, id string) (jobwire.Job, error)
 	// CancelAll gives the unfinished jobs that fit a filter the error why, and counts them.
 	CancelAll(ctx context.Context, filter Filter, why error) (int64, error)
 	Retry(ctx context.Context, id string) (jobwire.Job, error)
+	// RetryAll retries the jobs that fit a filter with a state, the oldest first, and counts them.
+	RetryAll(ctx context.Context, filter Filter) (int64, error)
 	List(ctx context.Context, filter Filter, after string, limit int) (jobwire.Page, error)
 }
 
@@ -93,7 +106,7 @@ type New struct {
 	ID    string
 	Owner string // the token or JWT subject; empty: a program or user of the host
 	Party string // takes turns with other parties
-	// Plan has the tool, its pool, the session, whether the job is idempotent, and when it runs. It has no arguments.
+	// Plan has the tool, its pool, the session, whether the job is idempotent, and when it runs. It has no arguments, and its needs have the host's ids.
 	Plan   jobwire.Submission
 	Digest uint64 // is equal for equal calls
 	Call   []byte // becomes Run.Call
@@ -109,6 +122,11 @@ type New struct {
 type Filter struct {
 	State          jobwire.State
 	Owner, Session string
+	Tool           string
+	Prefix         string // of the id
+	Since, Until   int64  // the job has ended or is due in between
+	// Spares says which jobs CancelAll and RetryAll leave as they are; nil: none.
+	Spares func(jobwire.Job) bool
 }
 
 // Census is what the store knew a moment ago.

@@ -1,10 +1,13 @@
 package jobwire
 
 import (
+	"errors"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 const (
@@ -33,6 +36,10 @@ func (s Submission) CheckPlan(now int64) error {
 		return refusePlan("a plan reaches 100 years ahead at most; check the unit of its times")
 	case s.Attempts < 0 || s.Attempts > maxAttempts:
 		return refusePlan("a job has 1 to %d attempts, not %d", maxAttempts, s.Attempts)
+	case len(s.Needs) > MaxNeeds:
+		return refusePlan("a job can need %d jobs, not %d; let it need jobs that each need a part of them", MaxNeeds, len(s.Needs))
+	case len(s.Needs) > 0 && (s.Every != 0 || s.Cron != ""):
+		return refusePlan("a repeating job can't need other jobs; let its tool submit them")
 	case s.Attempts > 1 && !s.Idempotent:
 		e := refusePlan("only an idempotent job has several attempts")
 		e.Hint = "mark the tool or the job as idempotent, if it may run twice"
@@ -43,4 +50,23 @@ func (s Submission) CheckPlan(now int64) error {
 
 func refusePlan(format string, args ...any) *errdefs.Error {
 	return errdefs.New(errdefs.InvalidArguments, format, args...)
+}
+
+// NeedsCorrection reports whether an error's class says that the same call would fail again. Its job has no further attempt.
+func NeedsCorrection(err error) bool {
+	classes := []error{errdefs.ErrNotFound, errdefs.ErrInvalid, errdefs.ErrExists, errdefs.ErrDenied}
+	return slices.ContainsFunc(classes, func(class error) bool { return errors.Is(err, class) })
+}
+
+// CheckFilter refuses a filter that is wrong, or that would change all jobs.
+func (r Request) CheckFilter() error {
+	switch {
+	case r.State != "" && !slices.Contains(StateNames(), string(r.State)):
+		return errdefs.New(errdefs.InvalidArguments, "a job is queued, running, done, failed or cancelled, not %q", names.Cut(string(r.State)))
+	case r.Op != List && !r.HasFilter():
+		return errdefs.New(errdefs.InvalidArguments, "say which jobs are meant: by state, tool, session, caller, the start of their id, or time")
+	case r.Op == RetryAll && r.State != "" && r.State != Failed && r.State != Cancelled:
+		return errdefs.New(errdefs.InvalidArguments, "only failed or cancelled jobs are retried, and no %s ones", r.State)
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package jobwire
 
 import (
+	"encoding/json"
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/tooltypes"
@@ -22,8 +23,11 @@ type View struct {
 	Every      float64       `json:"every,omitempty" doc:"the interval at which it repeats"`
 	Cron       string        `json:"cron,omitempty" doc:"the cron line by which it repeats"`
 	Zone       string        `json:"zone,omitempty" doc:"the time zone of the cron line"`
+	RunOf      string        `json:"run_of,omitempty" doc:"the repeating job of which it's a run"`
+	Needs      int           `json:"needs,omitempty" doc:"how many jobs it needs"`
+	BlockedBy  string        `json:"blocked_by,omitempty" doc:"one of them, which has failed or was cancelled"`
 	IsStopping bool          `json:"stopping,omitempty" doc:"it's cancelled, and its tool hasn't stopped yet"`
-	Progress   *ProgressView `json:"progress,omitempty" doc:"the latest report of a running job"`
+	Progress   *ProgressView `json:"progress,omitempty" doc:"the latest report of a running job, or how many of the jobs that it waits for have ended"`
 	Error      *FailureView  `json:"error,omitempty" doc:"the error of its latest attempt, or the refusal that it waits after"`
 }
 
@@ -46,12 +50,56 @@ func (j Job) View() View {
 		ID: j.ID, State: j.State, Tool: j.Tool, Pool: j.Pool, Session: j.Session, Caller: j.Caller,
 		Created: Time(j.Created).UTC(), Due: Time(j.Due).UTC(), Ended: Time(j.Ended).UTC(), Attempt: j.Attempt, Attempts: j.Attempts,
 		Every: float64(j.Every) / 1e6, Cron: j.Cron, Zone: j.Zone, IsStopping: j.IsStopping,
-	}
-	if f := j.Error; f != nil {
-		v.Error = &FailureView{Reason: f.Reason, Message: f.Message}
+		RunOf: j.RunOf, Needs: j.Needs, BlockedBy: j.BlockedBy, Error: j.Error.view(),
 	}
 	if p := j.Progress; p != nil {
 		v.Progress = &ProgressView{Done: tooltypes.Finite(p.Done), Total: tooltypes.Finite(p.Total), Message: p.Message}
+	}
+	return v
+}
+
+func (f *Failure) view() *FailureView {
+	if f == nil {
+		return nil
+	}
+	return &FailureView{Reason: f.Reason, Message: f.Message}
+}
+
+// RecordView is a [Record] as HTTP and the command line show it in JSON.
+type RecordView struct {
+	View
+
+	Arguments json.RawMessage `json:"arguments,omitempty" doc:"its arguments, if the reader may have them"`
+	Result    json.RawMessage `json:"result,omitempty" doc:"its result, if it has one that the reader may have"`
+	History   []AttemptView   `json:"history" doc:"its last 100 attempts that have ended, the oldest first"`
+	Needed    []string        `json:"needed,omitempty" doc:"the ids of the jobs that it needs"`
+}
+
+// AttemptView is an [Attempt] of a [RecordView].
+type AttemptView struct {
+	Began     time.Time    `json:"began_at" doc:"when a node took the job"`
+	Ended     time.Time    `json:"ended_at" doc:"when the attempt ended"`
+	Node      string       `json:"node,omitempty" doc:"the node that ran it"`
+	Worker    string       `json:"worker,omitempty" doc:"the worker that ran it"`
+	Error     *FailureView `json:"error,omitempty" doc:"its error"`
+	Traceback string       `json:"traceback,omitempty" doc:"the end of the error's traceback; only for operators"`
+}
+
+// View returns the record's form for JSON. A value that toJSON can't convert becomes a text that says why.
+func (r Record) View(toJSON func([]byte) (json.RawMessage, error)) RecordView {
+	convert := func(encoded []byte) []byte {
+		if len(encoded) == 0 {
+			return nil
+		}
+		text, err := toJSON(encoded)
+		if err != nil {
+			text, _ = json.Marshal("(it has no form in JSON: " + err.Error() + ")") // A string has an encoding.
+		}
+		return text
+	}
+	v := RecordView{View: r.Job.View(), Arguments: convert(r.Args), Result: convert(r.Result), History: []AttemptView{}, Needed: r.Needs}
+	for _, a := range r.Attempts {
+		v.History = append(v.History, AttemptView{Time(a.Began).UTC(), Time(a.Ended).UTC(), a.Node, a.Worker, a.Error.view(), a.Traceback})
 	}
 	return v
 }

@@ -1,6 +1,7 @@
 package jobwire
 
 import (
+	"strings"
 	"time"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -27,13 +28,20 @@ const (
 	Prepare Op = "prepare"
 	// Get answers with a [Job].
 	Get Op = "get"
+	// Read answers with a [Record].
+	Read Op = "record"
+	// ReadNeeded answers a job's own tool with a [NeededPage].
+	ReadNeeded Op = "needed"
 	// Cancel ends a job, or asks its tool to stop, and answers with a [Job]. A job that has ended stays as it is.
 	Cancel Op = "cancel"
-	// CancelAll cancels the unfinished jobs of Request.Caller, and answers with a [Count]. It's for operators.
+	// CancelAll cancels the unfinished jobs that fit a filter, and RetryAll retries the failed ones. Both answer with a [Count],
+	// and refuse an empty filter.
 	CancelAll Op = "cancel_all"
+	RetryAll  Op = "retry_all"
 	// Retry makes a failed or cancelled job due now, and answers with a [Job]. Any other job gives conflict.
 	Retry Op = "retry"
 	// List answers with a [Page]: running jobs, then queued ones by their due times, then ended ones, the latest first.
+	// With a Prefix, the order is that of the ids.
 	List Op = "list"
 	// Pause lets no further job start until Resume. Both are for operators, and answer with a [Summary].
 	Pause  Op = "pause"
@@ -48,15 +56,28 @@ type Request struct {
 	ID  string      `json:"id,omitempty"`
 	Job *Submission `json:"job,omitempty"`
 
-	// These narrow a List. Only an operator sees the jobs of other callers.
+	// WithNeeds has Cancel also cancel the jobs that the job needs.
+	WithNeeds bool `json:"with_needs,omitempty"`
+
+	// These are the filter. Only an operator sees the jobs of other callers.
 	State   State  `json:"state,omitempty"`
 	Session string `json:"session,omitempty"`
 	Caller  string `json:"caller,omitempty"`
-	After   string `json:"after,omitempty"` // the last page's Next
-	Limit   int    `json:"limit,omitempty"` // zero: 100; at most 1000
+	Tool    string `json:"tool,omitempty"`
+	Prefix  string `json:"prefix,omitempty"`   // of the id
+	Since   int64  `json:"since_us,omitempty"` // the job has ended or is due from then on,
+	Until   int64  `json:"until_us,omitempty"` // and before then
+
+	After string `json:"after,omitempty"` // the last page's Next
+	Limit int    `json:"limit,omitempty"` // zero: 100; at most 1000
 
 	// Identity is sent only by a worker: the caller of the tool that asks, as the host has encoded it.
 	Identity string `json:"identity,omitempty"`
+}
+
+// HasFilter reports whether a request narrows the jobs.
+func (r Request) HasFilter() bool {
+	return r.State != "" || r.Session != "" || r.Caller != "" || r.Tool != "" || r.Prefix != "" || r.Since != 0 || r.Until != 0
 }
 
 // Submission is a call and its plan. The call's fields mean what they do in driver.Request. The form of the result,
@@ -82,6 +103,9 @@ type Submission struct {
 	Attempts int    `json:"attempts,omitempty"`
 	Timeout  int64  `json:"timeout_us,omitempty"`
 	Replace  bool   `json:"replace,omitempty"`
+	// Needs are the ids of the jobs that must be done first, or with AnyEnd must have ended in any way.
+	Needs  []string `json:"needs,omitempty"`
+	AnyEnd bool     `json:"any_end,omitempty"`
 	// Nonce is random, and stays when the submission is sent again. A job isn't replaced by the submission that has made it.
 	Nonce string `json:"nonce,omitempty"`
 }
@@ -100,26 +124,30 @@ const (
 
 // Job describes a stored job. ID and Session are as the asking caller names them.
 type Job struct {
-	ID       string `json:"id"`
-	State    State  `json:"state"`
-	Tool     string `json:"tool"`
-	Pool     string `json:"pool,omitempty"` // empty: it runs a host tool
-	Session  string `json:"session,omitempty"`
-	Caller   string `json:"caller,omitempty"` // the name of the token or JWT subject that has submitted it
-	Created  int64  `json:"created_us"`
-	Due      int64  `json:"due_us,omitempty"` // of its present or next run; zero once it has ended
-	Ended    int64  `json:"ended_us,omitempty"`
-	Attempt  int    `json:"attempt"`  // how many attempts have ended, of this repetition
-	Attempts int    `json:"attempts"` // how many it may have
-	Every    int64  `json:"every_us,omitempty"`
-	Cron     string `json:"cron,omitempty"`
-	Zone     string `json:"zone,omitempty"`
+	ID        string `json:"id"`
+	State     State  `json:"state"`
+	Tool      string `json:"tool"`
+	Pool      string `json:"pool,omitempty"` // empty: it runs a host tool
+	Session   string `json:"session,omitempty"`
+	Caller    string `json:"caller,omitempty"` // the name of the token or JWT subject that has submitted it
+	Created   int64  `json:"created_us"`
+	Due       int64  `json:"due_us,omitempty"` // of its present or next run; zero once it has ended
+	Ended     int64  `json:"ended_us,omitempty"`
+	Attempt   int    `json:"attempt"`  // how many attempts have ended, of this repetition
+	Attempts  int    `json:"attempts"` // how many it may have
+	Every     int64  `json:"every_us,omitempty"`
+	Cron      string `json:"cron,omitempty"`
+	Zone      string `json:"zone,omitempty"`
+	RunOf     string `json:"run_of,omitempty"`     // the repeating job of which it's a run that has ended
+	Needs     int    `json:"needs,omitempty"`      // how many jobs it needs
+	BlockedBy string `json:"blocked_by,omitempty"` // one of them, which has failed or was cancelled
+
 	// Digest is equal for equal calls. IsDeferred says that [Defer] has stored the job.
 	Digest     uint64 `json:"digest,omitempty"`
 	IsDeferred bool   `json:"deferred,omitempty"`
 
 	IsStopping bool      `json:"stopping,omitempty"` // it's cancelled, and its tool hasn't stopped yet
-	Progress   *Progress `json:"progress,omitempty"` // of a running job
+	Progress   *Progress `json:"progress,omitempty"` // of a running job, or how many of the jobs that it waits for have ended
 	Error      *Failure  `json:"error,omitempty"`    // of its latest attempt, or the refusal that it waits after
 
 	// No answer has these.
@@ -129,6 +157,14 @@ type Job struct {
 	FirstRun   string `json:"-" msgpack:"-"` // the Run of its first attempt
 	OutcomeOf  string `json:"-" msgpack:"-"` // the Run whose outcome the job has; empty: it has none
 	HasFailed  bool   `json:"-" msgpack:"-"` // that outcome is an error
+}
+
+// WithoutPrefix returns a job under the names that a caller with a prefix has for it.
+func (j Job) WithoutPrefix(prefix string) Job {
+	for _, name := range []*string{&j.ID, &j.Session, &j.RunOf, &j.BlockedBy} {
+		*name = strings.TrimPrefix(*name, prefix)
+	}
+	return j
 }
 
 // Progress is the latest report of a running job.
@@ -161,7 +197,7 @@ type Page struct {
 	Next string `json:"next,omitempty"` // empty: this page is the last
 }
 
-// Count answers [CancelAll].
+// Count answers [CancelAll] and [RetryAll].
 type Count struct {
 	Jobs int64 `json:"jobs"`
 }

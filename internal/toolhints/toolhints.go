@@ -35,6 +35,11 @@ type Hints struct {
 	Task        bool   `json:"task"`        // MCP clients may run it as a task
 	Cell        bool   `json:"cell"`        // it runs the cells of builtin:interpreter
 
+	// These declare a schedule. Every is in seconds.
+	Cron  string  `json:"cron"`
+	Zone  string  `json:"zone"`
+	Every float64 `json:"every"`
+
 	Kind      Kind   `json:"kind"`
 	URI       string `json:"uri"`       // of a resource: its address, or a template of RFC 6570
 	MediaType string `json:"mime_type"` // of a resource; empty: its content decides

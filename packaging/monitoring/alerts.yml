@@ -193,6 +193,15 @@ groups:
             `snakepit jobs --state queued` shows it first, with the refusal that it waits after, and says if jobs are paused.
             Then run `snakepit jobs resume`. For a backlog, add workers or raise job_share.
 
+      - alert: SnakepitJobsFailing
+        expr: increase(snakepit_jobs_ended_total{state="failed"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A stored job, or a run of a repeating one, has failed in the last hour.
+          description: >-
+            `snakepit jobs --state failed` lists them, and `snakepit jobs show ID` has the arguments and each attempt's error.
+            Mend the cause, and run `snakepit jobs retry`.
+
       - alert: SnakepitTelemetryDropped
         expr: rate(snakepit_telemetry_dropped_total{cause!="not_allowed"}[5m]) > 0
         for: 15m

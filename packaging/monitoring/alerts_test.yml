@@ -190,3 +190,14 @@ tests:
       - expr: count(ALERTS{alertname="SnakepitJobsOverdue", alertstate="firing"})
         eval_time: 25m
         exp_samples: [{value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'snakepit_jobs_ended_total{state="failed"}', values: 0x10 1x90}
+      - {series: 'snakepit_jobs_ended_total{state="done"}', values: 0+1x100}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 9m, exp_samples: []}
+      - expr: count(ALERTS{alertname="SnakepitJobsFailing", alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{value: 1}]
+      - {expr: ALERTS, eval_time: 90m, exp_samples: []}

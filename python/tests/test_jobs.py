@@ -11,7 +11,7 @@ from zoneinfo import ZoneInfo
 import numpy as np
 import pytest
 
-from snakepit import Adapter, Caller, Context, errors, tool
+from snakepit import Adapter, Caller, Context, DefinitionError, errors, tool
 from snakepit._api import jobs
 from snakepit.testing import Harness
 
@@ -41,6 +41,15 @@ class Reminders(Adapter):
     def again(self, ctx: Context, n: int) -> int:
         ctx.submit("again", {"n": n + 1}, id="loop", replace=True)
         return n
+
+    @tool(idempotent=True)
+    def flaky(self, is_final: bool) -> None:
+        raise errors.NotFoundError("gone") if is_final else ConnectionError("away")
+
+    @tool
+    async def gather(self, ctx: Context) -> list[Any]:
+        found = [[job.id, job.state, job.result] async for job in ctx.aneeded()]
+        return [ctx.job_id, dict(ctx.metadata), found]
 
     @tool(cache=10)
     def cached(self, ctx: Context) -> None:
@@ -215,3 +224,46 @@ def test_arguments_that_cannot_be_stored_are_refused():
         jobs.submit_request("t", {"data": bytes(jobs.MAX_ARGUMENTS)}, {})
     with pytest.raises(TypeError, match="are a dict"):
         jobs.submit_request("t", [1], {})
+
+
+@pytest.mark.parametrize(("is_final", "attempts"), [(False, 3), (True, 1)])
+def test_an_idempotent_job_is_tried_again_unless_its_call_is_wrong(harness, is_final, attempts):
+    job = plan(harness, "flaky", {"is_final": is_final}, attempts=3)
+    for _ in range(attempts):
+        with pytest.raises(errors.Error, match=r"gone|away"):
+            harness.run_job(job)
+    assert [(job.state, job.attempt) for job in harness.jobs()] == [("failed", attempts)]
+
+
+def test_a_job_runs_after_those_that_it_needs(harness):
+    good, bad = plan(harness, "again", {"n": 7}), plan(harness, "flaky", {"is_final": True})
+    strict = plan(harness, "gather", {}, needs=[good, bad])
+    lenient = plan(harness, "gather", {}, needs=[bad, good], any_end=True)
+    with pytest.raises(errors.ConflictError, match="which is queued"):
+        harness.run_job(lenient)
+    harness.run_job(good)
+    with pytest.raises(errors.NotFoundError):
+        harness.run_job(bad)
+    with pytest.raises(errors.ConflictError, match="which is failed"):
+        harness.run_job(strict)
+    assert harness.run_job(lenient) == [lenient, {}, [[good, "done", 7], [bad, "failed", None]]]
+    assert harness.call("gather") == ["", {}, []]
+    with pytest.raises(errors.NotFoundError, match="absent"):
+        plan(harness, needs=["absent"])
+
+
+@pytest.mark.parametrize(
+    "options", [{"zone": "UTC"}, {"every": 0.5}, {"cron": " "}, {"cron": "@daily", "every": 5}]
+)
+def test_a_wrong_schedule_is_refused(options):
+    with pytest.raises(DefinitionError, match="a schedule is"):
+        tool(name="tick", **options)(lambda: None)
+
+
+def test_a_scheduled_tool_requires_no_argument():
+    class Nightly(Adapter):
+        @tool(cron="@daily")
+        def report(self, month: int) -> None: ...
+
+    with pytest.raises(DefinitionError, match="give 'month' a default"), Harness(Nightly):
+        pass

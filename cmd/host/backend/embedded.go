@@ -34,7 +34,7 @@ func (l LaunchOptions) Config() embed.Config {
 		File: l.File, Environ: l.Environ, Adapter: l.Adapter, Workers: l.Workers, DataDir: l.DataDir, Set: set,
 		Logger: l.Logger, Output: l.Output, Version: l.Version, Serve: l.Serve, Successor: l.Successor, Inherit: l.Inherit, Watch: l.Watch,
 		BesideAdapter: l.BesideAdapter, OnHandOver: l.OnHandOver, OnTakeOver: l.OnTakeOver, Debugger: l.Debugger,
-		Progress: l.Progress, OnCall: l.OnCall, OnReload: l.OnReload, S3: s3.Driver(), Jobs: eitherDatabase{},
+		Progress: l.Progress, OnCall: l.OnCall, OnReload: l.OnReload, S3: s3.Driver(), Jobs: eitherDatabase{}, SkipSchedules: !l.RunsSchedules,
 	}
 }
 

@@ -129,6 +129,8 @@ type LaunchOptions struct {
 	Set     []string
 	Serve   bool // listen on the data directory's socket
 	Watch   bool // reload when the adapter's files change
+	// RunsSchedules lets the host keep the schedules that tools declare.
+	RunsSchedules bool
 	// BesideAdapter runs the tools in their file's folder where the configuration names none.
 	BesideAdapter bool
 	// Successor starts the program that takes over; nil: none can.

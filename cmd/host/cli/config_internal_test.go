@@ -159,11 +159,11 @@ func TestServeTakesItsConfigurationFromFileEnvironmentAndFlags(t *testing.T) {
 			t.Fatalf("%v: exit %d, %s", c.args, o.code, o.stderr)
 		}
 		got := o.launched[0]
-		if !cmp.Equal(got.Environ, c.environ) || !got.Serve || !got.BesideAdapter || got.Successor == nil {
+		if !cmp.Equal(got.Environ, c.environ) || !got.Serve || !got.RunsSchedules || !got.BesideAdapter || got.Successor == nil {
 			t.Errorf("%v: %+v", c.args, got)
 		}
 		got.Logger, got.Version, got.Environ, got.Successor, got.Serve, got.BesideAdapter = nil, "", nil, nil, false, false
-		got.OnHandOver, got.OnTakeOver, got.Progress = nil, nil, nil
+		got.OnHandOver, got.OnTakeOver, got.Progress, got.RunsSchedules = nil, nil, nil, false
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%v (-want +got):\n%s", c.args, diff)
 		}

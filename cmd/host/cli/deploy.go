@@ -38,7 +38,8 @@ the former version stays on all, and the exit code is 1. The rollout goes on aft
 
 Before any node switches, the new code loads each pool's checkpoints for up to 10 s, and saves nothing.
 If it can't, the former version stays. It also stays if it has a pool with memories that the new one
-lacks, or if sessions would lose calls because no node has room for their checkpoints. With
+lacks, if sessions would lose calls because no node has room for their checkpoints, or if waiting jobs
+would lose their tool, lack one of its arguments or have an unknown one. With
 --protect-sessions=false, and in a rollback without that flag, each of these gives only a warning.
 
 The folder replaces the folder that was deployed before. A deployed pool wins over the pool of the
@@ -69,7 +70,7 @@ admin's token.`,
 	})
 	cmd.Flags().BoolVar(&rollback, "rollback", false, "return to the version before, or to VERSION; cancel a deploy or removal under way")
 	cmd.Flags().BoolVar(&remove, "remove", false, "remove the named deployed pools, or all; each node's configuration counts again")
-	cmd.Flags().BoolVar(&d.protectSessions, "protect-sessions", true, "refuse if sessions would lose calls, or the code can't load their memory")
+	cmd.Flags().BoolVar(&d.protectSessions, "protect-sessions", true, "refuse if sessions would lose calls or memory, or waiting jobs don't fit the code")
 	cmd.AddCommand(p.findsOnlyHost(p.deployHistoryCommand()))
 	return cmd
 }

@@ -29,12 +29,13 @@ func (p *program) jobsCommand() *cobra.Command {
 	request := jobwire.Request{Op: jobwire.List}
 	var limit uint
 	cmd := p.command(&cobra.Command{
-		Use:   "jobs [--state STATE] [--session S] [--caller NAME] [--limit N]",
+		Use:   "jobs [FILTER] [--limit N]",
 		Short: "List the stored jobs",
 		Long: `List the stored jobs of the running host: running ones, then queued ones by their due times, then ended
 ones, the latest first. An operator sees the jobs of all callers, a token's as CALLER/ID, and is told if
-jobs are paused. NOTE has a running job's progress, or the error of its latest attempt.`,
-		Example: `  snakepit jobs --state failed
+jobs are paused. NOTE has a job's progress, the job that blocks it, or the error of its latest attempt. Each
+run of a repeating job that has ended is a job, whose id begins with that job's and @.`,
+		Example: `  snakepit jobs --state failed --since 12h
   snakepit jobs --limit 0 -o json | jq -r '.jobs[].id'`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -42,15 +43,9 @@ jobs are paused. NOTE has a running job's progress, or the error of its latest a
 		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.jobs(ctx, e, request, limit) })
 	})
 	cmd.AddCommand(p.findsOnlyHost(p.jobsShowCommand()), p.jobsCancelCommand(), p.jobsRetryCommand(), p.jobsPauseCommand(), p.jobsResumeCommand())
-	flags := cmd.Flags()
-	flags.Var(&choice{(*string)(&request.State), jobwire.StateNames()}, "state", "only the jobs in `STATE`: queued, running, done, failed or cancelled")
-	flags.StringVar(&request.Session, "session", "", "only the jobs of session `S`")
-	flags.StringVar(&request.Caller, "caller", "", "only the jobs of the token or JWT subject `NAME`")
-	flags.UintVar(&limit, "limit", 100, "list at most `N` jobs, or with 0 all")
-	complete(cmd, "state", cobra.FixedCompletions(jobwire.StateNames(), cobra.ShellCompDirectiveNoFileComp))
-	for _, name := range []string{"session", "caller", "limit"} {
-		complete(cmd, name, cobra.NoFileCompletions)
-	}
+	addJobFilter(cmd, &request)
+	cmd.Flags().UintVar(&limit, "limit", 100, "list at most `N` jobs, or with 0 all")
+	complete(cmd, "limit", cobra.NoFileCompletions)
 	return cmd
 }
 
@@ -101,21 +96,22 @@ func readJobs(ctx context.Context, e backend.Host, request jobwire.Request, limi
 
 func (p *program) jobsShowCommand() *cobra.Command {
 	return p.command(&cobra.Command{
-		Use:               "show ID",
-		Short:             "Show a job",
-		Long:              `Show a job's state, plan, attempts, progress and latest error. snakepit result ID prints its result.`,
+		Use:   "show ID",
+		Short: "Show a job",
+		Long: `Show a job's record: its state, plan, arguments and result, the jobs that it needs, and each attempt with its
+times, worker, error and traceback. The text has the beginning of long values, and -o json all of them.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, func(ctx context.Context, args []string) error {
 		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error {
-			job, err := askJobs[jobwire.Job](ctx, e, jobwire.Request{Op: jobwire.Get, ID: args[0]}, 0)
+			record, err := askJobs[jobwire.Record](ctx, e, jobwire.Request{Op: jobwire.Read, ID: args[0]}, 0)
 			if err != nil {
 				return err
 			}
 			if p.json() {
-				return output.JSON(p.stdout, job.View())
+				return output.JSON(p.stdout, record.View(values.ToJSON))
 			}
-			return printJob(p.stdout, job.View(), time.Now())
+			return printRecord(p.stdout, record.View(values.ToJSON), time.Now())
 		})
 	})
 }

@@ -64,6 +64,9 @@ func TestWrongCommandLinesForJobsReachNoHost(t *testing.T) {
 		"jobs --state faild":                  "did you mean failed?",
 		"jobs cancel":                         "either the ids",
 		"jobs cancel a --caller shop":         "either the ids",
+		"jobs cancel --tool t --session=":     "--session is empty",
+		"jobs retry":                          "either the ids",
+		"jobs --since yesterday":              "how long ago",
 		"jobs retyr a":                        "snakepit jobs retry?",
 		"lobs":                                "snakepit logs?",
 		"job":                                 "snakepit jobs?",
@@ -101,8 +104,11 @@ func TestTablesOfJobsAreAsRecorded(t *testing.T) {
 		j.Tool, j.Pool, j.Created = "index", "default", at(-3*time.Hour)
 		jobs = append(jobs, j.View())
 	}
+	failed := jobwire.RecordView{View: jobs[4], Arguments: []byte(`{"month":13}`), Needed: []string{"a", "b"}, History: []jobwire.AttemptView{
+		{Began: now.Add(-time.Second), Ended: now, Node: "n1", Worker: "default-1", Error: jobs[4].Error, Traceback: "Traceback:\n  \x1b[2Jline 8\n"},
+	}}
 	var b bytes.Buffer
-	for _, err := range []error{printJobs(&b, jobs, now), printJob(&b, jobs[0], now), printJob(&b, jobs[4], now)} {
+	for _, err := range []error{printJobs(&b, jobs, now), printRecord(&b, jobwire.RecordView{View: jobs[0]}, now), printRecord(&b, failed, now)} {
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -13,10 +12,10 @@ import (
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 )
 
-// cancelledJobs is what `jobs cancel --caller` has done.
-type cancelledJobs struct {
-	Caller string `json:"caller" doc:"the token or JWT subject"`
-	Jobs   int64  `json:"jobs" doc:"how many of its jobs were cancelled"`
+// changedJobs is what `jobs cancel` or `jobs retry` has done with a filter.
+type changedJobs struct {
+	Caller string `json:"caller,omitempty" doc:"the token or JWT subject of --caller"`
+	Jobs   int64  `json:"jobs" doc:"how many jobs were changed"`
 }
 
 // jobsSwitch is the state of the jobs after `jobs pause` or `jobs resume`.
@@ -27,61 +26,69 @@ type jobsSwitch struct {
 }
 
 func (p *program) jobsCancelCommand() *cobra.Command {
-	var caller string
-	cmd := p.command(&cobra.Command{
-		Use:   "cancel ID... | --caller NAME",
+	var request jobwire.Request
+	cmd := p.jobsChangeCommand(&request, jobwire.Cancel, jobwire.CancelAll, &cobra.Command{
+		Use:   "cancel ID... | FILTER",
 		Short: "Cancel jobs",
-		Long: `Cancel jobs with all their repetitions. The command doesn't wait for a running tool to stop. A job that has
-ended stays as it is. With --caller, an operator cancels all unfinished jobs of a token or a JWT's subject.`,
-		Args: func(_ *cobra.Command, ids []string) error {
-			if (caller == "") == (len(ids) == 0) {
-				return errors.New("give either the ids of jobs, or --caller NAME")
-			}
-			return nil
-		},
-		ValidArgsFunction: cobra.NoFileCompletions,
-	}, func(ctx context.Context, ids []string) error {
-		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error {
-			if caller != "" {
-				return p.cancelJobsOf(ctx, e, caller)
-			}
-			return p.changeJobs(ctx, e, jobwire.Cancel, ids)
-		})
+		Long: `Cancel jobs with all their repetitions: those with some ids, or all unfinished ones that fit a filter. The
+command doesn't wait for a running tool to stop. A job that has ended stays as it is.`,
+		Example: `  snakepit jobs cancel summary-7 --with-needs
+  snakepit jobs cancel --caller shop`,
 	})
-	cmd.Flags().StringVar(&caller, "caller", "", "cancel the jobs of the token or JWT subject `NAME`")
-	complete(cmd, "caller", cobra.NoFileCompletions)
+	cmd.Flags().BoolVar(&request.WithNeeds, "with-needs", false, "with ids: also cancel the jobs that they need")
 	return cmd
 }
 
-func (p *program) cancelJobsOf(ctx context.Context, e backend.Host, caller string) error {
-	count, err := askJobs[jobwire.Count](ctx, e, jobwire.Request{Op: jobwire.CancelAll, Caller: caller}, 0)
+func (p *program) jobsRetryCommand() *cobra.Command {
+	return p.jobsChangeCommand(&jobwire.Request{}, jobwire.Retry, jobwire.RetryAll, &cobra.Command{
+		Use:   "retry ID... | FILTER",
+		Short: "Run failed or cancelled jobs again",
+		Long: `Make failed or cancelled jobs due now. A filter means the failed ones, unless it has --state cancelled. This
+also runs a job again that may have run, as after outcome_unknown.`,
+		Example: `  snakepit jobs retry --tool index --since 12h`,
+	})
+}
+
+// jobsChangeCommand completes a command that does one thing with each of some ids, or another with a filter.
+func (p *program) jobsChangeCommand(request *jobwire.Request, byID, byFilter jobwire.Op, cmd *cobra.Command) *cobra.Command {
+	cmd.Args, cmd.ValidArgsFunction = idsOrFilter(request), cobra.NoFileCompletions
+	addJobFilter(cmd, request)
+	return p.command(cmd, func(ctx context.Context, ids []string) error {
+		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error {
+			if len(ids) > 0 {
+				request.Op = byID
+				return p.changeJobs(ctx, e, *request, ids)
+			}
+			request.Op = byFilter
+			return p.changeAllJobs(ctx, e, *request)
+		})
+	})
+}
+
+func (p *program) changeAllJobs(ctx context.Context, e backend.Host, request jobwire.Request) error {
+	count, err := askJobs[jobwire.Count](ctx, e, request, 0)
 	if err != nil {
 		return err
 	}
 	if p.json() {
-		return output.JSON(p.stdout, cancelledJobs{Caller: caller, Jobs: count.Jobs})
+		return output.JSON(p.stdout, changedJobs{Caller: request.Caller, Jobs: count.Jobs})
 	}
-	_, err = fmt.Fprintf(p.stdout, "cancelled caller=%s jobs=%d\n", output.Cell(caller), count.Jobs)
+	what := "cancelled"
+	if request.Op == jobwire.RetryAll {
+		what = "retried"
+	}
+	if request.Caller != "" {
+		what += " caller=" + output.Cell(request.Caller)
+	}
+	_, err = fmt.Fprintf(p.stdout, "%s jobs=%d\n", what, count.Jobs)
 	return err
 }
 
-func (p *program) jobsRetryCommand() *cobra.Command {
-	return p.command(&cobra.Command{
-		Use:               "retry ID...",
-		Short:             "Run failed or cancelled jobs again",
-		Long:              `Make failed or cancelled jobs due now. This also runs a job again that may have run, as after outcome_unknown.`,
-		Args:              cobra.MinimumNArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
-	}, func(ctx context.Context, ids []string) error {
-		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.changeJobs(ctx, e, jobwire.Retry, ids) })
-	})
-}
-
 // changeJobs stops at the first error, and prints the jobs before it.
-func (p *program) changeJobs(ctx context.Context, e backend.Host, op jobwire.Op, ids []string) (failure error) {
+func (p *program) changeJobs(ctx context.Context, e backend.Host, request jobwire.Request, ids []string) (failure error) {
 	changed := []jobwire.View{}
-	for _, id := range ids {
-		job, err := askJobs[jobwire.Job](ctx, e, jobwire.Request{Op: op, ID: id}, 0)
+	for _, request.ID = range ids {
+		job, err := askJobs[jobwire.Job](ctx, e, request, 0)
 		if err != nil {
 			failure = err
 			break

@@ -9,27 +9,31 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/names"
 )
+
+// maxShownOfRecord is how many bytes of a job's arguments, result or needs the text has.
+const maxShownOfRecord = 1000
 
 func printJobs(w io.Writer, jobs []jobwire.View, now time.Time) error {
 	rows := [][]string{{"ID", "STATE", "TOOL", "SESSION", "WHEN", "REPEATS", "ATTEMPTS", "NOTE"}}
 	for _, j := range jobs {
-		note := output.Clip(cmp.Or(progressText(j.Progress), failureText(j.Error)))
+		note := output.Clip(cmp.Or(blockText(j), progressText(j.Progress), failureText(j.Error)))
 		rows = append(rows, []string{j.ID, jobStateText(j), j.Tool, j.Session, whenText(j, now), repeatsText(j), attemptsText(j), note})
 	}
 	return output.Table(w, rows)
 }
 
-func printJob(w io.Writer, j jobwire.View, now time.Time) error {
+func printRecord(w io.Writer, j jobwire.RecordView, now time.Time) error {
 	exact := func(t time.Time) string {
 		if t.IsZero() {
 			return ""
 		}
 		return t.Format(time.RFC3339) + " (" + relativeText(t, now) + ")"
 	}
-	return output.Table(w, [][]string{
+	rows := [][]string{
 		{"job", j.ID},
-		{"state", jobStateText(j)},
+		{"state", jobStateText(j.View)},
 		{"tool", j.Tool},
 		{"pool", j.Pool},
 		{"session", j.Session},
@@ -37,11 +41,47 @@ func printJob(w io.Writer, j jobwire.View, now time.Time) error {
 		{"created", exact(j.Created)},
 		{"due", exact(j.Due)},
 		{"ended", exact(j.Ended)},
-		{"repeats", repeatsText(j)},
-		{"attempts", attemptsText(j)},
+		{"repeats", repeatsText(j.View)},
+		{"attempts", attemptsText(j.View)},
 		{"progress", progressText(j.Progress)},
 		{"error", failureText(j.Error)},
-	})
+	}
+	for _, row := range [][2]string{
+		{"run of", j.RunOf}, {"needs", strings.Join(j.Needed, " ")}, {"blocked by", j.BlockedBy}, {"arguments", string(j.Arguments)}, {"result", string(j.Result)},
+	} {
+		if row[1] != "" {
+			rows = append(rows, []string{row[0], names.Line(row[1], maxShownOfRecord)})
+		}
+	}
+	if err := output.Table(w, rows); err != nil {
+		return err
+	}
+	for _, a := range j.History {
+		if _, err := io.WriteString(w, attemptText(a)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func attemptText(a jobwire.AttemptView) string {
+	var text strings.Builder
+	fmt.Fprintf(&text, "\nattempt at %s, for %s", a.Began.Format(time.RFC3339), a.Ended.Sub(a.Began).Round(time.Millisecond))
+	if place := strings.TrimSpace(a.Node + " " + a.Worker); place != "" {
+		text.WriteString(", on " + output.Cell(place))
+	}
+	text.WriteString(": " + output.Cell(cmp.Or(failureText(a.Error), "done")) + "\n")
+	for line := range strings.Lines(a.Traceback) {
+		text.WriteString("  " + output.Clean(strings.TrimSuffix(line, "\n")) + "\n")
+	}
+	return text.String()
+}
+
+func blockText(j jobwire.View) string {
+	if j.BlockedBy == "" {
+		return ""
+	}
+	return "blocked by " + j.BlockedBy
 }
 
 func jobStateText(j jobwire.View) string {

@@ -23,6 +23,8 @@ func (p *program) settings() (*config.Config, error) { return p.configuration(""
 
 // hostFlags are the flags of commands that start a host.
 type hostFlags struct {
+	skipsSchedules bool
+
 	config  string
 	adapter string
 	workers int

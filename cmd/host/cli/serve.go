@@ -64,6 +64,7 @@ The log goes to stderr, and --set log_level=info shows more of it.`,
 	p.addConfigFlag(cmd, &f.config)
 	p.addAdapterFlags(cmd, &f.adapter, &f.workers)
 	cmd.Flags().BoolVar(&f.watch, "watch", false, "replace the workers when the adapter's Python files change")
+	cmd.Flags().BoolVar(&f.skipsSchedules, "skip-schedules", false, "neither run nor change the schedules that tools declare")
 	addDebugFlag(cmd, &f.debug)
 	f.cluster.add(cmd)
 	return cmd
@@ -106,7 +107,7 @@ func (p *program) serve(ctx context.Context, f hostFlags) error {
 	}
 	p.warnOfTildeFolder(l.DataDir)
 	reread := p.awaitHangup(f.config)
-	l.Serve = true
+	l.Serve, l.RunsSchedules = true, f.dev == nil && !f.skipsSchedules
 	l.Watch = f.watch
 	l.Successor = successor
 	l.BesideAdapter = true

@@ -20,7 +20,8 @@ import (
 type planFlags struct {
 	snakepit.Plan
 
-	idempotent bool
+	idempotent, anyEnd bool
+	needs              []string
 }
 
 func (p *program) submitCommand() *cobra.Command {
@@ -32,7 +33,8 @@ func (p *program) submitCommand() *cobra.Command {
 		Short: "Store a job, for now or later",
 		Long: `Store a job on the running host, and print its id once it's on disk. The job outlives a crash of the host,
 and never starts early. It runs at most once unless it's idempotent. Write the tool's arguments as for
-snakepit call; the tool checks them when the job runs. snakepit result ID waits for the job's result.`,
+snakepit call. Their names are checked at once, and their values when the job runs. snakepit result ID waits
+for the job's result.`,
 		Example: `  snakepit submit report month=5 --after 1h --id r-7
   snakepit submit report month=5 --cron '0 3 * * *' --zone Europe/Berlin --id nightly --replace`,
 		Args:              toolFirst,
@@ -68,13 +70,15 @@ func (p *program) addSubmitFlags(cmd *cobra.Command, f *callFlags, plan *planFla
 	flags.BoolVar(&plan.idempotent, "idempotent", false, "the tool may run again after a failure")
 	flags.IntVar(&plan.Attempts, "attempts", 0, "try an idempotent job `N` times (default 5)")
 	flags.Var(&seconds{&plan.Timeout}, "timeout", "each attempt may take `TIME` (default: the knob stream_timeout)")
+	flags.StringArrayVar(&plan.needs, "needs", nil, "run when the job `ID` is done; repeat it for each job")
+	flags.BoolVar(&plan.anyEnd, "any-end", false, "run when those jobs have ended in any way")
 	flags.StringVar(&f.json, "json", "", "arguments as a JSON object: `J`, @file, or - for stdin")
 	flags.StringVar(&f.pool, "pool", "", "run the job in pool `P` (default: the pool that has the tool)")
 	flags.StringVar(&f.session, "session", "", "run the job in session `S`, which is opened if needed")
 	flags.Var(&f.priority, "priority", "the job's priority `CLASS` in the pool's queue: low, normal (default) or high")
 	complete(cmd, "pool", p.completePool)
 	complete(cmd, "priority", cobra.FixedCompletions(priorities(), cobra.ShellCompDirectiveNoFileComp))
-	for _, name := range []string{"id", "at", "after", "every", "cron", "zone", "attempts", "timeout", "json", "session"} {
+	for _, name := range []string{"id", "at", "after", "every", "cron", "zone", "attempts", "timeout", "needs", "json", "session"} {
 		complete(cmd, name, cobra.NoFileCompletions)
 	}
 }
@@ -94,7 +98,7 @@ func (p *program) submit(ctx context.Context, e backend.Host, f callFlags, plan 
 	request := jobwire.Request{Op: jobwire.Submit, ID: inv.ID, Job: &jobwire.Submission{
 		Tool: inv.Tool, Args: args, Pool: inv.Pool, Session: inv.Session, Idempotent: plan.idempotent, Priority: inv.Priority,
 		At: jobwire.Micros(plan.At), After: plan.After.Microseconds(), Every: plan.Every.Microseconds(), Cron: plan.Cron, Zone: plan.Zone,
-		Attempts: plan.Attempts, Timeout: plan.Timeout.Microseconds(), Replace: plan.Replace,
+		Attempts: plan.Attempts, Timeout: plan.Timeout.Microseconds(), Replace: plan.Replace, Needs: plan.needs, AnyEnd: plan.anyEnd,
 	}}
 	job, err := askJobs[jobwire.Job](ctx, e, request, inv.Timeout)
 	if err != nil {

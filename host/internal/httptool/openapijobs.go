@@ -35,6 +35,8 @@ func submitJob() object {
 		"attempts":   object{"type": "integer", "minimum": 0, "description": "How often an idempotent job is tried."},
 		"timeout":    lengthSchema("How long each attempt may take."),
 		"replace":    described("boolean", "The job takes the place of an earlier job with its id."),
+		"needs":      idsSchema("The job is due when these jobs are done."),
+		"any_end":    described("boolean", "It's due when they have ended in any way."),
 	}
 	body := object{"type": "object", "title": "SnakepitSubmission", "properties": properties, "required": []string{"tool"}, "additionalProperties": false}
 	return object{
@@ -53,15 +55,57 @@ func listJobs() object {
 	}}
 	return object{
 		"operationId": "snakepit.list_jobs", "tags": []string{"jobs"}, "summary": "Lists stored jobs: running, queued, and then ended ones.",
-		"parameters": []object{
-			// With a second enum of the states, generators would rename the constants of the first.
-			inQuery("state", "Only jobs in this state, unless it's empty.", object{"type": "string", "pattern": "^(" + strings.Join(jobwire.StateNames(), "|") + ")?$"}),
-			inQuery("session", "Only the jobs of this session.", object{"type": "string"}),
-			inQuery("caller", "Only the jobs of this token or JWT subject.", object{"type": "string"}),
+		"parameters": append(jobFilter(),
 			inQuery("after", "The last page's next.", object{"type": "string"}),
 			inQuery("limit", "The size of a page, which has at most 1000 jobs. The default is 100.", object{"type": "integer", "minimum": 0}),
-		},
+		),
 		"responses": object{"200": object{"description": "A page.", "content": object{typeJSON: object{"schema": page}}}, "default": problemResponse()},
+	}
+}
+
+func idsSchema(description string) object {
+	return object{"type": "array", "items": object{"type": "string"}, "description": description}
+}
+
+func jobFilter() []object {
+	text, when := object{"type": "string"}, object{"type": "string", "format": "date-time"}
+	return []object{
+		// With a second enum of the states, generators would rename the constants of the first.
+		inQuery("state", "Only jobs in this state.", object{"type": "string", "pattern": "^(" + strings.Join(jobwire.StateNames(), "|") + ")?$"}),
+		inQuery("session", "Only the jobs of this session.", text),
+		inQuery("caller", "Only the jobs of this token or JWT subject.", text),
+		inQuery("tool", "Only the jobs of this tool.", text),
+		inQuery("prefix", "Only the jobs whose ids begin so. A list is then in the order of the ids.", text),
+		inQuery("since", "Only the jobs that have ended, or else are due, from this time on.", when),
+		inQuery("until", "Only the jobs that have ended, or else are due, before this time.", when),
+	}
+}
+
+// changeJobs describes an operation on all jobs that fit a filter.
+func changeJobs(name, summary string) object {
+	count := object{"type": "object", "required": []string{"jobs"}, "properties": object{"jobs": described("integer", "How many jobs were changed.")}}
+	return object{
+		"operationId": "snakepit." + name, "tags": []string{"jobs"}, "summary": summary + " The filter can't be empty.", "parameters": jobFilter(),
+		"responses": object{"200": object{"description": "They are changed.", "content": object{typeJSON: object{"schema": count}}}, "default": problemResponse()},
+	}
+}
+
+func getRecord(id object) object {
+	text := object{"type": "string"}
+	attempt := object{"type": "object", "title": "SnakepitAttempt", "required": []string{"began_at", "ended_at"}, "properties": object{
+		"began_at": timeSchema("When a node took the job."), "ended_at": timeSchema("When the attempt ended."), "node": text, "worker": text,
+		"error":     object{"type": "object", "properties": object{"reason": text, "message": text}},
+		"traceback": described("string", "Its end; for operators."),
+	}}
+	more := object{"type": "object", "required": []string{"history"}, "properties": object{
+		"arguments": object{"description": "The job's arguments, if the reader may have them."}, "result": object{"description": "Its result, if it has one that the reader may have."},
+		"history": object{"type": "array", "items": attempt, "description": "Its last 100 attempts that have ended, the oldest first."},
+		"needed":  idsSchema("The jobs that it needs."),
+	}}
+	record := object{"title": "SnakepitRecord", "allOf": []object{refTo("SnakepitJob"), more}}
+	return object{
+		"operationId": "snakepit.get_job_record", "tags": []string{"jobs"}, "summary": "Gives a job with its arguments, its result and its attempts.", "parameters": []object{id},
+		"responses": object{"200": object{"description": "The record.", "content": object{typeJSON: object{"schema": record}}}, "default": problemResponse()},
 	}
 }
 
@@ -90,6 +134,9 @@ func jobSchema() object {
 		"attempt":    described("integer", "How many attempts have ended, of this repetition."),
 		"attempts":   described("integer", "How many it may have."),
 		"every":      described("number", "The seconds after which it repeats."),
+		"run_of":     described("string", "The repeating job of which it's a run."),
+		"needs":      described("integer", "How many jobs it needs."),
+		"blocked_by": described("string", "One of them, which has failed or was cancelled."),
 		"stopping":   described("boolean", "It's cancelled, and its tool hasn't stopped yet."),
 		"error":      object{"type": "object", "properties": object{"reason": text, "message": text}, "description": "Of its latest attempt."},
 	}}

@@ -46,12 +46,17 @@ func ownPaths() object {
 			"responses":  object{"200": result, "202": jobResponse("The job hasn't ended."), "default": problemResponse()},
 		},
 		"delete": object{
-			"operationId": "snakepit.cancel_job", "tags": []string{"jobs"}, "summary": "Cancels a job.", "parameters": []object{id},
-			"responses": object{"200": jobResponse("The job has ended."), "202": jobResponse("The job is being stopped."), "default": problemResponse()},
+			"operationId": "snakepit.cancel_job", "tags": []string{"jobs"}, "summary": "Cancels a job.",
+			"parameters": []object{id, inQuery("with_needs", "Also cancels the jobs that it needs.", object{"type": "boolean"})},
+			"responses":  object{"200": jobResponse("The job has ended."), "202": jobResponse("The job is being stopped."), "default": problemResponse()},
 		},
 	}
 	return object{
-		"/v1/jobs": object{"post": submitJob(), "get": listJobs()}, "/v1/jobs/{id}": job, "/v1/jobs/{id}/retry": object{"post": retryJob(id)},
+		"/v1/jobs":                    object{"post": submitJob(), "get": listJobs(), "delete": changeJobs("cancel_jobs", "Cancels the unfinished jobs that fit a filter.")},
+		"/v1/jobs/retry":              object{"post": changeJobs("retry_jobs", "Runs the failed jobs again that fit a filter, or with that state the cancelled ones.")},
+		"/v1/jobs/{id}":               job,
+		"/v1/jobs/{id}/retry":         object{"post": retryJob(id)},
+		"/v1/jobs/{id}/record":        object{"get": getRecord(id)},
 		"/v1/sessions/{session}/copy": object{"post": copySession()},
 	}
 }

@@ -15,8 +15,8 @@ const runPrefix = "(job)/"
 type Stored interface {
 	// Serve answers a call of jobwire.Tool, for the principal of ctx.
 	Serve(ctx context.Context, r driver.Request) ([]byte, error)
-	// ServeWorker answers a worker's call of that tool.
-	ServeWorker(ctx context.Context, pool string, inv driver.Invocation) ([]byte, error)
+	// ServeWorker answers a worker's call of that tool. caller is the Request.Caller of the call that has made it.
+	ServeWorker(ctx context.Context, pool, caller string, inv driver.Invocation) ([]byte, error)
 	// Find begins an operation on a call's id for the stored job with that id. It fails with call_not_found.
 	Find(ctx context.Context, r driver.Request) (Reader, error)
 	// TakeSlot blocks briefly until the call with a [RunID] is within the jobs' share of a pool, or fails with worker_busy.
@@ -52,6 +52,8 @@ type Lookups struct {
 	Session func(ctx context.Context, id driver.SessionID) (driver.Session, error)
 	// Shares describes each pool that has had a worker.
 	Shares func() map[string]Share
+	// OwnTools lists the tools of this node, and OthersTools those of the other live nodes.
+	OwnTools, OthersTools func() []driver.OfferedTool
 	// These are methods of callids.Table.
 	KnowsCall, MarkDelivered func(id string) bool
 	Reserve                  func(ctx context.Context, id string, most time.Duration) (isFree bool, undo func(), err error)

@@ -3,8 +3,8 @@ package storedjobs
 import (
 	"cmp"
 	"context"
-	"errors"
-	"slices"
+	"maps"
+	"strings"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 const (
@@ -80,6 +81,9 @@ func (l *Layer) start(ctx context.Context, run jobstore.Run, call storedCall) jo
 	if run.Stop.Err() != nil || !l.cfg.MayStart() {
 		return jobstore.Outcome{Verdict: jobstore.NotBegun}
 	}
+	if l.cfg.SkipsSchedules && run.Job.ID == scheduleID(run.Job.Pool, run.Job.Tool) {
+		return jobstore.Outcome{Verdict: jobstore.NotBegun, Err: errdefs.New(errdefs.WorkerBusy, "the job waits for a host that runs declared schedules")}
+	}
 	if o := l.checkCaller(run.Job, call); o.Err != nil {
 		return o
 	}
@@ -91,8 +95,19 @@ func (l *Layer) start(ctx context.Context, run jobstore.Run, call storedCall) jo
 	if err := l.checkSession(ctx, &r, call); err != nil {
 		return jobstore.Outcome{Verdict: jobstore.Revoked, Err: err}
 	}
-	result, err := l.call(ctx, r, cmp.Or(run.Timeout, l.cfg.Timeout), run)
-	return judge(ctx, result, err)
+	r.Metadata = withJobID(r.Metadata, strings.TrimPrefix(run.Job.ID, l.callerOfWorker(worker{}, call.Identity).prefix))
+	return l.call(ctx, r, cmp.Or(run.Timeout, l.cfg.Timeout), run)
+}
+
+// withJobID tells a tool its job's id, unless the job's own metadata leaves no room.
+func withJobID(own map[string]string, id string) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, own)
+	all[driver.JobKey] = id
+	if names.CheckMetadata(all) != nil {
+		delete(all, driver.JobKey)
+	}
+	return all
 }
 
 // join reads the call of a lost node, and never starts it. Without such a call the attempt hasn't begun, unless the engine
@@ -101,17 +116,17 @@ func (l *Layer) join(ctx context.Context, run jobstore.Run, call storedCall) job
 	r := calls.Ask(calls.Fetch, jobs.RunID(run.Job.Run))
 	r.Resumable = true
 	defer l.shares.occupy(run.Job.Pool, r.CallID)()
-	result, err := l.call(ctx, r, cmp.Or(run.Timeout, l.cfg.Timeout)+joinMargin, run)
-	switch e := errdefs.Of(err); {
-	case err == nil || e.Ran:
+	o := l.call(ctx, r, cmp.Or(run.Timeout, l.cfg.Timeout)+joinMargin, run)
+	switch e := errdefs.Of(o.Err); {
+	case o.Err == nil || e.Ran:
 	case e.Reason == errdefs.CallNotFound && l.wouldKnow(ctx, run, call):
 		return jobstore.Outcome{Verdict: jobstore.NotBegun}
 	case e.Reason == errdefs.CallNotFound || e.Reason == errdefs.OutcomeUnknown:
 		return jobstore.Outcome{Err: errUnknown()}
-	case e.Where.Tool == driver.Result && calls.Refused(err): // It says nothing of the call.
+	case e.Where.Tool == driver.Result && calls.Refused(o.Err): // It says nothing of the call.
 		return jobstore.Outcome{Verdict: jobstore.Undecided}
 	}
-	return judge(ctx, result, err)
+	return o
 }
 
 // wouldKnow reports whether the engine would still have the id of a call that had begun when its node was lost.
@@ -125,18 +140,20 @@ func (l *Layer) wouldKnow(ctx context.Context, run jobstore.Run, call storedCall
 }
 
 // call returns a call's end. A cancel of the job reaches the call on whichever node it runs.
-func (l *Layer) call(ctx context.Context, r driver.Request, timeout time.Duration, run jobstore.Run) ([]byte, error) {
-	ctx = callerloss.With(ctx, func() bool { return true }) // Only its id cancels the call, and not the end of this host.
-	ctx, end := context.WithTimeout(ctx, timeout)
+func (l *Layer) call(ctx context.Context, r driver.Request, timeout time.Duration, run jobstore.Run) jobstore.Outcome {
+	calling := callerloss.With(ctx, func() bool { return true }) // Only its id cancels the call, and not the end of this host.
+	calling, end := context.WithTimeout(calling, timeout)
 	defer end()
-	defer context.AfterFunc(run.Stop, func() { l.cancel(ctx, r.CallID) })() //nolint:contextcheck // Stop is only a signal.
-	c, err := l.cfg.Engine.Open(ctx, r)
+	defer context.AfterFunc(run.Stop, func() { l.cancel(calling, r.CallID) })() //nolint:contextcheck // Stop is only a signal.
+	c, err := l.cfg.Engine.Open(calling, r)
 	if err != nil {
-		return nil, err
+		return judge(ctx, nil, err)
 	}
 	defer c.Close()
-	m, err := calls.ReadResult(ctx, c, func(p driver.Progress) { run.Report(jobwire.Progress(p)) })
-	return m.Payload, err
+	m, err := calls.ReadResult(calling, c, func(p driver.Progress) { run.Report(jobwire.Progress(p)) })
+	o, place := judge(ctx, m.Payload, err), c.Place()
+	o.Node, o.Worker = place.Node, string(place.Worker)
+	return o
 }
 
 // cancel tries until the call has ended, because a cancel may come before the call has its id.
@@ -187,7 +204,7 @@ func judge(ctx context.Context, result []byte, err error) jobstore.Outcome {
 	e := errdefs.Of(err)
 	o := jobstore.Outcome{Err: err}
 	switch {
-	case e.Ran && needsCorrection(err):
+	case e.Ran && jobwire.NeedsCorrection(err):
 		o.Verdict = jobstore.Rejected
 	case e.Ran:
 	case !e.MayHaveRun && (calls.Refused(err) || isMissing(err)): // A deploy or a client may bring the tool back.
@@ -207,12 +224,6 @@ func judge(ctx context.Context, result []byte, err error) jobstore.Outcome {
 func isMissing(err error) bool {
 	reason := errdefs.ReasonOf(err)
 	return reason == errdefs.ToolNotFound || reason == errdefs.PoolNotFound
-}
-
-// needsCorrection reports whether an error's class says that the same call would fail again.
-func needsCorrection(err error) bool {
-	classes := []error{errdefs.ErrNotFound, errdefs.ErrInvalid, errdefs.ErrExists, errdefs.ErrDenied}
-	return slices.ContainsFunc(classes, func(class error) bool { return errors.Is(err, class) })
 }
 
 func errUnknown() error {

@@ -16,6 +16,8 @@ type storedCall struct {
 	Identity string             `json:"identity,omitempty"` // never a secret
 	Tables   bool               `json:"tables,omitempty"`
 	Declared bool               `json:"declared,omitempty"`
+	// IsCallers says that the caller itself has sent the arguments. Those of a tool may have its secrets.
+	IsCallers bool `json:"callers,omitempty"`
 	// Opened is when the job's session was opened; zero: it didn't exist at the submission.
 	Opened int64 `json:"opened,omitempty"`
 }

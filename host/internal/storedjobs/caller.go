@@ -23,7 +23,7 @@ type caller struct {
 }
 
 // worker is the tool that asks for its own caller.
-type worker struct{ pool, session string }
+type worker struct{ pool, session, call string }
 
 // callerOf fails for a token's request without that token's rights, as from an earlier process that knows no jobs.
 func callerOf(ctx context.Context, encodedIdentity string) (caller, error) {
@@ -98,8 +98,14 @@ func (l *Layer) view(c caller, j jobwire.Job) jobwire.Job {
 		reader = identity.Local
 	}
 	j.Error = l.failureFor(reader, j)
-	j.ID, j.Session = strings.TrimPrefix(j.ID, c.prefix), strings.TrimPrefix(j.Session, c.prefix)
-	return j
+	return j.WithoutPrefix(c.prefix)
+}
+
+// known returns the caller's name for a job.
+func (c caller) known(id string) string { return strings.TrimPrefix(id, c.prefix) }
+
+func getsOnlyPublicTexts(reader string) bool {
+	return identity.Decode(reader).Role == string(access.Call)
 }
 
 // failureFor returns a job's error as the caller with an encoded identity may read it.
@@ -107,7 +113,7 @@ func (l *Layer) failureFor(reader string, j jobwire.Job) *jobwire.Failure {
 	if j.Error == nil {
 		return nil
 	}
-	if identity.Decode(reader).Role == string(access.Call) {
+	if getsOnlyPublicTexts(reader) {
 		j.Error = l.concealed.Failure(j)
 	}
 	return &jobwire.Failure{Reason: j.Error.Reason, Message: j.Error.Message}

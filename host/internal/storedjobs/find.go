@@ -14,16 +14,13 @@ import (
 
 // Find implements jobs.Stored. The request's id has its caller's prefix already.
 func (l *Layer) Find(ctx context.Context, r driver.Request) (jobs.Reader, error) {
-	store, err := l.existing(ctx)
-	switch {
-	case err != nil:
+	store, err := l.withJobs(ctx)
+	if err != nil {
 		return nil, err
-	case store == nil:
-		return nil, errNoJobs()
 	}
 	op, action := calls.OpOf(&r), jobstore.Store.Get
 	if op == calls.Cancel {
-		action = l.cancelJob
+		action = l.cancelBy(jobstore.Store.Cancel)
 	}
 	job, err := action(store, ctx, r.CallID)
 	if err != nil {
@@ -33,8 +30,7 @@ func (l *Layer) Find(ctx context.Context, r driver.Request) (jobs.Reader, error)
 		job.Error = l.failureFor(r.Identity, job)
 		return func(context.Context, func(driver.Message) error) ([]byte, error) { return stateOf(job).Encode(), nil }, nil
 	}
-	isWhole := job.Caller == "" && !job.IsDeclared
-	isRefused := isWhole && identity.Decode(r.Identity).HasRole() && callids.DeclaresFields(l.cfg.Engine.Tools(""), job.Tool)
+	isRefused := l.hidesResult(r.Identity, job)
 	return func(ctx context.Context, each func(driver.Message) error) ([]byte, error) {
 		f := &follower{layer: l, each: each, wantsChunks: r.Stream && !isRefused, sent: r.Skip}
 		if f.wantsChunks && job.Yields && r.Skip > 0 { // Nothing says which attempt has given the skipped chunks.
@@ -49,6 +45,12 @@ func (l *Layer) Find(ctx context.Context, r driver.Request) (jobs.Reader, error)
 		}
 		return f.end(result)
 	}, nil
+}
+
+// hidesResult reports whether a job's result may have more fields than the caller with an encoded identity may read.
+func (l *Layer) hidesResult(reader string, job jobwire.Job) bool {
+	isWhole := job.Caller == "" && !job.IsDeclared
+	return isWhole && identity.Decode(reader).HasRole() && callids.DeclaresFields(l.cfg.Engine.Tools(""), job.Tool)
 }
 
 func stateOf(j jobwire.Job) jobs.State {

@@ -354,7 +354,10 @@ func TestOperatorCancelsTheJobsOfAJWTsSubject(t *testing.T) {
 	r.must(ann.Call(t.Context(), "nudge", nil, &id))
 	r.must(snakepit.Result(t.Context(), ann, id, nil))
 	cancelAll := jobwire.Request{Op: jobwire.CancelAll, Caller: "auth0|ann"}
-	r.wantError(ann.Call(t.Context(), jobwire.Tool, cancelAll, nil), errdefs.PermissionDenied, "operator")
+	bob := r.dial(strings.TrimPrefix(r.URL(), "http://"), client.WithToken(issuer.JWT("bob", nil)))
+	if n, err := snakepit.CancelJobs(t.Context(), bob, snakepit.JobFilter{Caller: "auth0|ann"}); n != 0 || err != nil {
+		t.Errorf("another caller has cancelled %d, %v", n, err)
+	}
 	r.must(r.Call(t.Context(), jobwire.Tool, cancelAll, nil))
 	r.wantError(job.Result(t.Context(), nil), errdefs.Cancelled, "operator")
 }

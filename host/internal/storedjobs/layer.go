@@ -39,6 +39,8 @@ type Config struct {
 	// Store lacks Owner, and the functions that make its runs. Its Path is empty for a host without a data directory.
 	Store  jobstore.Config
 	IsNode bool
+	// SkipsSchedules says that this host neither changes nor runs the schedules that tools declare.
+	SkipsSchedules bool
 	// Owner returns the id of the host's registry; empty: it has none yet.
 	Owner func() string
 	// MayStart reports whether this node should start jobs now.
@@ -62,12 +64,15 @@ type Layer struct {
 	lookups   jobs.Lookups
 	shares    shares
 	pauses    pauses
+	schemas   schemas
 	concealed *conceal.Log
 	started   time.Time
 	ctx       context.Context //nolint:containedctx // It ends the goroutine that a first submission starts.
 	end       context.CancelFunc
 
 	hasUnusedFile bool // the data directory has a store that this host doesn't run
+
+	scheduleWarnings atomic.Pointer[[]string]
 
 	isStopping atomic.Bool
 	heldPools  atomic.Pointer[[]string]
@@ -164,6 +169,9 @@ func (l *Layer) Warnings() (all []string) {
 	}
 	if census.Paused != "" {
 		all = append(all, census.Paused+": `snakepit jobs` lists them, and `snakepit jobs resume` lets them run")
+	}
+	if warnings := l.scheduleWarnings.Load(); warnings != nil {
+		all = append(all, *warnings...)
 	}
 	return append(all, l.pauses.warnings()...)
 }
@@ -285,7 +293,7 @@ func (l *Layer) tryOpening(ctx context.Context) (jobstore.Store, error) {
 	defer cancel()
 	cfg := l.cfg.Store
 	cfg.Limits, cfg.Run, cfg.Release = l.limits, l.attempt, l.release
-	cfg.Refusal, cfg.IsSuspect = l.pauses.refusal, l.pauses.isSuspect
+	cfg.Refusal, cfg.IsSuspect, cfg.Failed = l.pauses.refusal, l.pauses.isSuspect, (&failureLog{log: cfg.Log}).note
 	for cfg.Owner = l.cfg.Owner(); cfg.Owner == ""; cfg.Owner = l.cfg.Owner() {
 		if !sleep.For(joining, 20*time.Millisecond) {
 			return nil, errdefs.New(errdefs.NoQuorum, "this node is in no cluster yet")

@@ -23,6 +23,9 @@ func (l *Layer) submit(ctx context.Context, r request) (any, error) {
 	if r.Job == nil {
 		return nil, errdefs.New(errdefs.InvalidArguments, "the request has no job")
 	}
+	if err := l.refuseDeclared(r.id(r.ID)); err != nil && !r.isDeclaration {
+		return nil, err
+	}
 	job, err := l.check(ctx, r)
 	if repeated, isRepeat := l.repeatedWithoutTool(ctx, r, err); isRepeat {
 		return l.view(r.caller, repeated), nil
@@ -65,10 +68,11 @@ func (l *Layer) deferCall(ctx context.Context, r request) (any, error) {
 	return job, err
 }
 
-// repeatedWithoutTool finds the job that a submission repeats, if that was refused only since the job's tool has gone.
+// repeatedWithoutTool finds the job that a submission repeats, if that was refused since the job's tool has gone or changed.
 func (l *Layer) repeatedWithoutTool(ctx context.Context, r request, refusal error) (job jobwire.Job, isRepeat bool) {
 	store := l.store.Load()
-	if !isMissing(refusal) || store == nil || r.Op == jobwire.Prepare || r.Job.Replace {
+	hasChanged := errdefs.ReasonOf(refusal) == errdefs.InvalidArguments && errdefs.Of(refusal).Path != ""
+	if (!isMissing(refusal) && !hasChanged) || store == nil || r.Op == jobwire.Prepare || r.Job.Replace {
 		return job, false
 	}
 	job, err := (*store).Get(ctx, r.id(r.ID))
@@ -90,6 +94,11 @@ func (l *Layer) check(ctx context.Context, r request) (n jobstore.New, err error
 	target, err := l.findTarget(ctx, r, call.request())
 	if err != nil {
 		return n, err
+	}
+	if target.Pool != "" {
+		if err := checkNames(l.schemas.parametersOf(target.InputSchema), call.Call.Args); err != nil {
+			return n, err
+		}
 	}
 	call.Call.Pool, call.Call.Idempotent = target.Pool, call.Call.Idempotent || target.Idempotent
 	n = jobstore.New{
@@ -121,7 +130,7 @@ func checkID(given, whole string) error {
 
 // admit returns the call as its caller may make it.
 func (l *Layer) admit(r request) (storedCall, error) {
-	call := storedCall{Call: *r.Job, Identity: r.identity, Tables: r.carrier.Tables, Declared: r.carrier.Declared}
+	call := storedCall{Call: *r.Job, Identity: r.identity, Tables: r.carrier.Tables, Declared: r.carrier.Declared, IsCallers: r.worker == nil}
 	if driver.IsReserved(call.Call.Tool) || toolhints.IsRelay(call.Call.Tool) {
 		return call, errdefs.New(errdefs.InvalidToolName, "%s is one of the host's own tools, and no job", names.Cut(call.Call.Tool))
 	}
@@ -131,6 +140,10 @@ func (l *Layer) admit(r request) (storedCall, error) {
 	}
 	call.Call.Pool, call.Call.Session, call.Call.Caller = admitted.Pool, r.session(r.Job.Session), cmp.Or(r.owner, r.Job.Caller)
 	call.Call.Metadata = withTrace(r.Job.Metadata, r.carrier.Metadata)
+	call.Call.Needs = nil
+	for _, id := range r.Job.Needs {
+		call.Call.Needs = append(call.Call.Needs, r.prefix+id)
+	}
 	if r.worker != nil { // With a pool's name, no host tool is found, so the knob host_tools holds.
 		call.Call.Pool = cmp.Or(call.Call.Pool, r.worker.pool)
 	}

@@ -38,7 +38,8 @@ func (s *store) readSummary(ctx context.Context) (sum jobwire.Summary, err error
 		coalesce((SELECT jobs FROM snakepit.usage WHERE owner = '` + allOwners + `'), 0),
 		coalesce((SELECT bytes FROM snakepit.usage WHERE owner = '` + allOwners + `'), 0),
 		(SELECT count(*) FROM snakepit.job WHERE state = 'running'),
-		coalesce((SELECT at FROM snakepit.job WHERE state = 'queued' AND at <= ? ORDER BY at LIMIT 1), 0),
+		coalesce((SELECT min(at) FROM (SELECT min(at) AS at FROM snakepit.job WHERE state = 'queued'
+			UNION ALL SELECT min(at) FROM snakepit.job WHERE state = 'blocked') firsts WHERE at <= ?), 0),
 		coalesce((SELECT pool FROM snakepit.job WHERE state = 'queued' ORDER BY at LIMIT 1), ''),
 		(SELECT count(*) FROM snakepit.job WHERE state = '` + string(stateUnreadable) + `')`
 	inInbox := ""

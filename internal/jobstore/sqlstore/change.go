@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"maps"
-	"slices"
 	"strconv"
 	"time"
 
@@ -39,6 +37,7 @@ type change struct {
 	owner    string
 	paused   string
 	lastSeq  int64
+	hasNeeds bool             // some job needs another
 	hasInbox bool             // programs have committed jobs that aren't in the table job yet
 	setBack  int64            // when a node last noticed that the database had lost commits
 	commits  map[string]int64 // by node, before this transaction
@@ -56,6 +55,11 @@ type unwritten struct {
 	jobs     map[int64]bool
 	calls    map[int64][]byte
 	outcomes map[int64][]byte
+	attempts [][]any
+	needs    [][]any
+	history  []int64     // the deleted jobs that have rows in attempt or need
+	later    []Statement // run after all rows are written
+	moves    []move
 	owners   map[string]bool
 	lines    map[string]bool
 	turns    map[turn]int64
@@ -67,8 +71,16 @@ type effects struct {
 	changed []string // the ids that have a new run or a new outcome
 	stopped []runID  // the runs that were cancelled
 	ended   []jobwire.State
+	failed  []failure
 
 	isSetBack bool
+}
+
+// failure has the arguments of jobstore.Config.Failed.
+type failure struct {
+	job     jobwire.Job
+	err     error
+	isFinal bool
 }
 
 func newUnwritten() unwritten {
@@ -92,9 +104,9 @@ func (s *store) newChange(ctx context.Context, tx transaction, steps []*step) (*
 
 // readHead has its answer by the next send. upload is the time that the largest statements may take on their way.
 func (c *change) readHead(ctx context.Context, upload time.Duration) error {
-	const head = "SELECT owner, paused, (SELECT coalesce(max(seq), 0) FROM snakepit.job)"
+	const head = "SELECT owner, paused, (SELECT coalesce(max(seq), 0) FROM snakepit.job), EXISTS (SELECT 1 FROM snakepit.need)"
 	if !c.isShared {
-		return c.eachLater(ctx, into(&c.owner, &c.paused, &c.lastSeq), head+" FROM snakepit.store")
+		return c.eachLater(ctx, into(&c.owner, &c.paused, &c.lastSeq, &c.hasNeeds), head+" FROM snakepit.store")
 	}
 	if err := c.eachLater(ctx, into(&c.now), beginShared, strconv.FormatInt((lockLoss+upload).Milliseconds(), 10)); err != nil {
 		return err
@@ -102,7 +114,7 @@ func (c *change) readHead(ctx context.Context, upload time.Duration) error {
 	scan := func(row Row) error {
 		c.store.clock.set(c.now)
 		var commits []byte
-		if err := row.Scan(&c.owner, &c.paused, &c.lastSeq, &c.hasInbox, &c.setBack, &commits); err != nil {
+		if err := row.Scan(&c.owner, &c.paused, &c.lastSeq, &c.hasNeeds, &c.hasInbox, &c.setBack, &commits); err != nil {
 			return err
 		}
 		return json.Unmarshal(commits, &c.commits)
@@ -166,6 +178,7 @@ func (c *change) put(j job) {
 		j.taken, j.Holder, j.Progress, j.Stop, j.Lost = 0, "", nil, nil, 0
 	}
 	c.remember(j)
+	c.noteMove(former, j)
 	c.count(j.owner, j.usage().minus(former.usage()))
 	if !j.isUnfinished() {
 		c.leaveQueue(former)
@@ -179,7 +192,10 @@ func (c *change) put(j job) {
 }
 
 func (c *change) remove(j job) {
-	c.forget(j.seq)
+	c.noteMove(c.forget(j.seq), job{})
+	if j.HistorySize > 0 || j.Needs.Total > 0 {
+		c.unwritten.history = append(c.unwritten.history, j.seq)
+	}
 	c.count(j.owner, usage{}.minus(j.usage()))
 	c.leaveQueue(j)
 	delete(c.unwritten.calls, j.seq)
@@ -196,46 +212,4 @@ func (c *change) forget(seq int64) job {
 	delete(c.seqOf, former.id)
 	c.unwritten.jobs[seq] = true
 	return former
-}
-
-func (c *change) flush(ctx context.Context) error {
-	var deleted []int64
-	var rows [][]any
-	for _, seq := range slices.Sorted(maps.Keys(c.unwritten.jobs)) { // A replaced job gives its id up first.
-		if j := c.known[seq]; j.exists() {
-			rows = append(rows, j.values())
-		} else {
-			deleted = append(deleted, seq)
-		}
-	}
-	for _, write := range []struct {
-		query string
-		rows  [][]any
-	}{
-		{"DELETE FROM snakepit.job WHERE seq IN (%s)", listOf(deleted)},
-		{"DELETE FROM snakepit.call WHERE seq IN (%s)", listOf(deleted)},
-		{"DELETE FROM snakepit.outcome WHERE seq IN (%s)", listOf(deleted)},
-		{"INSERT INTO snakepit.job (" + jobColumns + `, tool) VALUES %s ON CONFLICT (seq) DO UPDATE SET id = excluded.id, party = excluded.party, line = excluded.line,
-			state = excluded.state, at = excluded.at, ready = excluded.ready, taken = excluded.taken, detail = excluded.detail`, rows},
-		{"INSERT INTO snakepit.call VALUES %s", pairsOf(c.unwritten.calls)},
-		{"INSERT INTO snakepit.outcome VALUES %s ON CONFLICT (seq) DO UPDATE SET bytes = excluded.bytes", pairsOf(c.unwritten.outcomes)},
-	} {
-		if err := c.execRows(ctx, write.query, write.rows); err != nil {
-			return err
-		}
-	}
-	for _, write := range []func(context.Context) error{c.writeUsage, c.advanceLines, c.writeTurns} {
-		if err := write(ctx); err != nil {
-			return err
-		}
-	}
-	c.unwritten = newUnwritten()
-	return nil
-}
-
-func pairsOf(values map[int64][]byte) (rows [][]any) {
-	for _, seq := range slices.Sorted(maps.Keys(values)) {
-		rows = append(rows, []any{seq, values[seq]})
-	}
-	return rows
 }

@@ -1,8 +1,11 @@
 package sqlstore
 
 import (
+	"cmp"
 	"context"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -28,7 +31,7 @@ func (s *store) Cancel(ctx context.Context, id string) (jobwire.Job, error) {
 // cancel ends a queued job. A running job ends when its node has stopped it.
 func (c *change) cancel(j job, why error) (hasChanged bool) {
 	switch {
-	case j.state == jobwire.Queued:
+	case j.state == jobwire.Queued || j.awaitsNeeds():
 		c.end(j, jobwire.Cancelled, nil, why)
 	case j.state == jobwire.Running && j.Stop == nil:
 		j.Stop = failureOf(why)
@@ -40,13 +43,17 @@ func (c *change) cancel(j job, why error) (hasChanged bool) {
 	return true
 }
 
-// CancelAll implements jobstore.Jobs. It begins with the latest jobs, so that no cancel lets the next job of a line start.
+// CancelAll implements jobstore.Jobs. It begins with the jobs that wait for others and with the latest ones, so that no cancel lets
+// another job start.
 func (s *store) CancelAll(ctx context.Context, filter jobstore.Filter, why error) (count int64, err error) {
 	began := s.clock.now()
+	cancel := func(jobs []job) (int64, error) {
+		return s.cancelEach(ctx, slices.DeleteFunc(jobs, func(j job) bool { return j.Created > began || j.Stop != nil }), why)
+	}
 	for before := int64(-1); count > before; { // A job may have changed its state between two reads.
 		before = count
-		for _, state := range []jobwire.State{jobwire.Queued, jobwire.Running} {
-			n, err := s.cancelInState(ctx, section{states: []jobwire.State{state}, isLatestFirst: true}, filter, began, why)
+		for _, state := range []jobwire.State{stateWaiting, stateBlocked, jobwire.Queued, jobwire.Running} {
+			n, err := s.changeAll(ctx, section{states: []jobwire.State{state}, isLatestFirst: true}, filter, cancel)
 			count += n
 			if err != nil {
 				return count, err
@@ -56,41 +63,86 @@ func (s *store) CancelAll(ctx context.Context, filter jobstore.Filter, why error
 	return count, nil
 }
 
-func (s *store) cancelInState(ctx context.Context, part section, filter jobstore.Filter, createdBy int64, why error) (count int64, err error) {
+func (s *store) cancelEach(ctx context.Context, jobs []job, why error) (count int64, err error) {
+	err = s.changeEach(ctx, jobs, func(_ context.Context, c *change, current []job) error {
+		count = int64(len(slices.DeleteFunc(current, func(j job) bool { return !c.cancel(j, why) })))
+		return nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	return count, nil
+}
+
+// changeAll passes the jobs of a section that fit a filter on, some at a time, and adds the counts up.
+func (s *store) changeAll(ctx context.Context, part section, filter jobstore.Filter, change func([]job) (int64, error)) (count int64, err error) {
 	for after := (place{}); ; {
 		jobs, err := s.readSection(ctx, part, filter, after, maxSteps)
 		if err != nil || len(jobs) == 0 {
 			return count, err
 		}
 		after = placeOf(jobs[len(jobs)-1])
-		jobs = slices.DeleteFunc(jobs, func(j job) bool { return j.Created > createdBy || j.Stop != nil })
-		var changed int64
-		err = s.changeEach(ctx, jobs, func(_ context.Context, c *change, current []job) error {
-			changed = int64(len(slices.DeleteFunc(current, func(j job) bool { return !c.cancel(j, why) })))
-			return nil
-		})
+		n, err := change(slices.DeleteFunc(jobs, func(j job) bool { return filter.Spares != nil && filter.Spares(j.describe()) }))
+		count += n
 		if err != nil {
 			return count, err
 		}
-		count += changed
 	}
 }
 
 // Retry implements jobstore.Jobs.
 func (s *store) Retry(ctx context.Context, id string) (jobwire.Job, error) {
-	return s.changeExisting(ctx, id, func(c *change, j job) error {
-		if j.state != jobwire.Failed && j.state != jobwire.Cancelled {
-			e := errdefs.New(errdefs.Conflict, "the job is %s; only a failed or cancelled job is retried", j.state)
-			e.Hint = "to run it anew, submit it with replace"
-			return e
-		}
-		if err := c.checkQuota(j.owner, usage{jobs: 1}, 1); err != nil {
-			return err
-		}
-		j.Attempt, j.OutcomeSize = 0, 0
-		c.unwritten.outcomes[j.seq] = []byte{resultMark} // It frees the room of the last outcome, and nobody reads it.
+	return s.changeExisting(ctx, id, (*change).retry)
+}
+
+func (c *change) retry(j job) error {
+	switch {
+	case j.isUnfinished() && j.repeats():
+		e := errdefs.New(errdefs.Conflict, "the job repeats, and goes on; only its runs are retried")
+		e.Hint = "a run is a job whose id begins with this one's and @; `snakepit jobs --state failed` lists those that have failed"
+		return e
+	case j.state != jobwire.Failed && j.state != jobwire.Cancelled:
+		e := errdefs.New(errdefs.Conflict, "the job is %s; only a failed or cancelled job is retried", j.describe().State)
+		e.Hint = "to run it anew, submit it with replace"
+		return e
+	case j.Needs.Lost > 0:
+		return errLostNeeds()
+	}
+	if err := c.checkQuota(j.owner, usage{jobs: 1}, 1); err != nil {
+		return err
+	}
+	j.Attempt, j.OutcomeSize = 0, 0
+	c.unwritten.outcomes[j.seq] = []byte{resultMark} // It frees the room of the last outcome, and nobody reads it.
+	if j.Needs.Total == 0 {
 		c.queue(j, c.now)
 		return nil
+	}
+	j.state, j.at = stateWaiting, c.now
+	c.settle(j)
+	return nil
+}
+
+// RetryAll implements jobstore.Jobs. It ends at a full quota, and leaves out a job that can't be retried.
+func (s *store) RetryAll(ctx context.Context, filter jobstore.Filter) (int64, error) {
+	filter.Until = min(cmp.Or(filter.Until, math.MaxInt64), s.clock.now()+time.Millisecond.Microseconds()) // A job may fail again meanwhile.
+	return s.changeAll(ctx, section{states: []jobwire.State{filter.State}}, filter, func(jobs []job) (int64, error) {
+		var count int64
+		var full error
+		err := s.changeEach(ctx, jobs, func(_ context.Context, c *change, current []job) error {
+			count, full = 0, nil
+			for _, j := range current {
+				if refusal := c.retry(j); refusal == nil {
+					count++
+				} else if errdefs.ReasonOf(refusal) == errdefs.RateLimited {
+					full = refusal
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return 0, err
+		}
+		return count, full
 	})
 }
 
@@ -113,7 +165,7 @@ func (s *store) changeExisting(ctx context.Context, id string, apply func(*chang
 	if _, err := s.find(ctx, id); err != nil {
 		return jobwire.Job{}, err
 	}
-	return s.changeJob(ctx, &step{ids: []string{id}}, func(c *change) (job, error) {
+	return s.changeJob(ctx, &step{ids: []string{id}}, func(_ context.Context, c *change) (job, error) {
 		j := c.withID(id)
 		if !j.exists() {
 			return j, errNoJob(id)
@@ -124,10 +176,10 @@ func (s *store) changeExisting(ctx context.Context, id string, apply func(*chang
 }
 
 // changeJob runs a step that gives a job.
-func (s *store) changeJob(ctx context.Context, st *step, apply func(*change) (job, error)) (jobwire.Job, error) {
+func (s *store) changeJob(ctx context.Context, st *step, apply func(context.Context, *change) (job, error)) (jobwire.Job, error) {
 	var changed job
-	st.apply = func(_ context.Context, c *change) (err error) {
-		changed, err = apply(c)
+	st.apply = func(ctx context.Context, c *change) (err error) {
+		changed, err = apply(ctx, c)
 		return err
 	}
 	if err := s.write(ctx, st); err != nil {

@@ -25,14 +25,19 @@ func (s *store) Prepare(ctx context.Context, n jobstore.New) (jobwire.Prepared, 
 	if err != nil {
 		return jobwire.Prepared{}, err
 	}
-	described, err := s.changeJob(ctx, r.step(), func(c *change) (job, error) {
-		if found, err := c.check(r); found.exists() || err != nil {
+	described, err := s.withRoom(ctx, r, s.try)
+	encoded, _ := json.Marshal(r) // Each field has an encoding.
+	return jobwire.Prepared{Job: described, Schema: s.db.schema, Store: s.cfg.Owner, Key: r.ID, Record: encoded}, err
+}
+
+// try describes the job that a record would make, or repeats.
+func (s *store) try(ctx context.Context, r record) (jobwire.Job, error) {
+	return s.changeJob(ctx, r.step(), func(_ context.Context, c *change) (job, error) {
+		if found, err := c.check(r, true); found.exists() || err != nil {
 			return found, err
 		}
 		return r.job(0, c.now), nil
 	})
-	encoded, _ := json.Marshal(r) // Each field has an encoding.
-	return jobwire.Prepared{Job: described, Schema: s.db.schema, Store: s.cfg.Owner, Key: r.ID, Record: encoded}, err
 }
 
 // emptyInbox moves the jobs that programs have committed so far to the table job.
@@ -66,7 +71,7 @@ func (s *store) readInbox(ctx context.Context, last int64) (*step, error) {
 		}
 		if json.Unmarshal(encoded, &r) == nil && r.Call != nil {
 			seqs, records[seq] = append(seqs, seq), r
-			st.ids, st.owners, st.size = append(st.ids, r.ID), append(st.owners, r.Owner), st.size+len(r.Call)
+			st.ids, st.owners, st.size = append(append(st.ids, r.ID), r.Needs...), append(st.owners, r.Owner), st.size+len(r.Call)
 		} else {
 			unreadable = append(unreadable, seq)
 		}
@@ -81,28 +86,40 @@ func (s *store) readInbox(ctx context.Context, last int64) (*step, error) {
 		if err := c.execRows(ctx, "UPDATE snakepit.inbox SET unreadable = true WHERE seq IN (%s)", listOf(unreadable)); err != nil {
 			return err
 		}
-		take := func(rows Row) error {
-			var seq int64
-			if err := rows.Scan(&seq); err != nil {
-				return err
-			}
-			c.addCommitted(records[seq])
-			return nil
+		var taken []int64
+		take := func(row Row) error {
+			taken = append(taken, 0)
+			return row.Scan(&taken[len(taken)-1])
 		}
 		const query = "WITH taken AS (DELETE FROM snakepit.inbox WHERE seq IN (%s) RETURNING seq) SELECT seq FROM taken ORDER BY seq"
-		return cmp.Or(c.eachLaterIn(ctx, take, query, listOf(seqs)), c.send(ctx))
+		err := cmp.Or(c.eachLaterIn(ctx, take, query, listOf(seqs)), c.send(ctx))
+		for _, seq := range taken {
+			if err == nil {
+				err = c.addCommitted(ctx, records[seq])
+			}
+		}
+		return err
 	}
 	return st, nil
 }
 
-// addCommitted can't refuse a job. If another job has got its id meanwhile, it fails under a longer id, and can be retried.
-func (c *change) addCommitted(r record) {
-	found, conflict := c.repeatedBy(r)
-	switch {
-	case conflict != nil:
-		r.ID += "~" + r.Detail.Nonce[:8]
-		c.end(c.add(r), jobwire.Failed, nil, conflict)
-	case !found.exists():
-		c.add(r)
+// addCommitted can't refuse a job. If another job has got its id meanwhile, it fails under a longer id, and can be retried. It
+// fails for good if a job that it needs is missing.
+func (c *change) addCommitted(ctx context.Context, r record) error {
+	found, refusal := c.repeatedBy(r)
+	if found.exists() {
+		c.renew(found, r)
+		return nil
 	}
+	if refusal != nil {
+		r.ID = withSuffix(r.ID)
+	}
+	if missing := c.checkNeeds(r, false); missing != nil {
+		r.Needs, r.Detail.Needs.Total, r.Detail.Needs.Lost, refusal = nil, 0, 1, missing
+	}
+	j, err := c.add(ctx, r)
+	if err == nil && refusal != nil {
+		c.end(j, jobwire.Failed, nil, refusal)
+	}
+	return err
 }

@@ -17,8 +17,14 @@ import (
 // rowOverhead is about what a job takes in the tables and indexes, beside its call and its outcome.
 const rowOverhead = 512
 
-// stateUnreadable is that of a job whose turn has come, and whose detail can't be read. Its row stays, and no list has it.
-const stateUnreadable jobwire.State = "unreadable"
+// These states are only the store's.
+const (
+	// stateUnreadable is that of a job whose turn has come, and whose detail can't be read. Its row stays, and no list has it.
+	stateUnreadable jobwire.State = "unreadable"
+	// A job is waiting while a job that it needs hasn't ended, and blocked while one has failed. Callers see it as queued.
+	stateWaiting jobwire.State = "waiting"
+	stateBlocked jobwire.State = "blocked"
+)
 
 // job is a row of the table job. Times are microseconds since 1970.
 type job struct {
@@ -34,6 +40,8 @@ type job struct {
 	at    int64 // when it's due, or when it has ended
 	ready int64 // from when it may be taken; zero: it isn't queued, or isn't the first of its line
 	taken int64 // when a node has taken it for its present run; zero: it isn't running
+
+	parent int64 // the repeating job of which it's a run; zero: none
 
 	call       []byte // nil: it wasn't read with the row
 	unreadable []byte // the column detail, if that can't be read
@@ -67,6 +75,13 @@ type detail struct {
 	Progress *jobwire.Progress `json:"progress,omitempty"`
 	Error    *jobwire.Failure  `json:"error,omitempty"`
 
+	Needs   needs           `json:"needs,omitzero"`
+	Needers int             `json:"needers,omitempty"` // how many jobs were submitted that need it
+	Success jobwire.Attempt `json:"success,omitzero"`  // the attempt that has given its result; the table attempt has the others
+	Runs    int64           `json:"runs,omitempty"`    // how many runs a repeating job has kept
+	RunOf   string          `json:"run_of,omitempty"`  // the id of its parent
+
+	HistorySize int64 `json:"history_size,omitempty"` // at least that of its rows in the table attempt
 	CallSize    int64 `json:"call_size"`
 	OutcomeSize int64 `json:"outcome_size,omitempty"` // zero: it has no outcome
 	// OutcomeSerial is the Serial that followed its outcome, and HasFailed says that the outcome is an error.
@@ -74,7 +89,7 @@ type detail struct {
 	HasFailed     bool  `json:"failed,omitempty"`
 }
 
-const jobColumns = "seq, id, owner, pool, party, line, state, at, ready, taken, detail"
+const jobColumns = "seq, id, owner, pool, party, line, state, at, ready, taken, parent, detail"
 
 // jobs returns the rows that a condition selects.
 func (s statements) jobs(ctx context.Context, condition string, args ...any) (all []job, err error) {
@@ -94,7 +109,7 @@ func appendingTo(all *[]job) func(Row) error {
 func scanJob(rows Row, further ...any) (j job, err error) {
 	var id sql.NullString
 	var encoded []byte
-	targets := []any{&j.seq, &id, &j.owner, &j.pool, &j.party, &j.line, &j.state, &j.at, &j.ready, &j.taken, &encoded}
+	targets := []any{&j.seq, &id, &j.owner, &j.pool, &j.party, &j.line, &j.state, &j.at, &j.ready, &j.taken, &j.parent, &encoded}
 	if err := rows.Scan(append(targets, further...)...); err != nil {
 		return j, err
 	}
@@ -115,14 +130,20 @@ func (j job) values() []any {
 	if j.id != "" {
 		id = new(j.id)
 	}
-	return []any{j.seq, id, j.owner, j.pool, j.party, j.line, string(j.state), j.at, j.ready, j.taken, string(encoded), j.Tool}
+	return []any{j.seq, id, j.owner, j.pool, j.party, j.line, string(j.state), j.at, j.ready, j.taken, j.parent, string(encoded), j.Tool}
 }
 
 func (j job) exists() bool { return j.seq != 0 }
 
 func (j job) run() runID { return runID{j.Nonce, j.taken} }
 
-func (j job) isUnfinished() bool { return j.state == jobwire.Queued || j.state == jobwire.Running }
+func (j job) isUnfinished() bool {
+	return j.state == jobwire.Queued || j.state == jobwire.Running || j.awaitsNeeds()
+}
+
+func (j job) awaitsNeeds() bool { return j.state == stateWaiting || j.state == stateBlocked }
+
+func (j job) repeats() bool { return j.Plan.Every != 0 || j.Plan.Cron != "" }
 
 // attemptName is jobwire.Job.Run.
 func (j job) attemptName() string { return j.nameOfAttempt(j.Serial) }
@@ -131,12 +152,18 @@ func (j job) nameOfAttempt(serial int64) string {
 	return fmt.Sprintf("%d-%s-%d", j.seq, j.Nonce, serial)
 }
 
+// seqOfAttempt is zero, which no job has, for a text that names no attempt.
+func seqOfAttempt(name string) (seq int64) {
+	_, _ = fmt.Sscanf(name, "%d-", &seq)
+	return seq
+}
+
 func (j job) usage() (u usage) {
 	if j.isUnfinished() {
 		u.jobs = 1
 	}
 	if j.exists() {
-		u.bytes = rowOverhead + j.CallSize + j.OutcomeSize
+		u.bytes = rowOverhead + j.CallSize + j.OutcomeSize + j.HistorySize + needOverhead*int64(j.Needs.Total)
 	}
 	return u
 }
@@ -147,7 +174,13 @@ func (j job) describe() jobwire.Job {
 		Attempt: j.Attempt, Attempts: j.Plan.Attempts, Every: j.Plan.Every, Cron: j.Plan.Cron, Zone: j.Plan.Zone,
 		IsStopping: j.Stop != nil, Progress: j.Progress, Error: j.Error,
 		IsDeclared: j.IsDeclared, Yields: j.Yields, Run: j.attemptName(), FirstRun: j.nameOfAttempt(0),
-		Digest: j.Digest, IsDeferred: j.IsDeferred,
+		Digest: j.Digest, IsDeferred: j.IsDeferred, RunOf: j.RunOf, Needs: j.Needs.Total,
+	}
+	if j.awaitsNeeds() {
+		d.State, d.Progress = jobwire.Queued, &jobwire.Progress{Done: float64(j.Needs.Total - j.Needs.Open), Total: float64(j.Needs.Total)}
+	}
+	if j.state == stateBlocked {
+		d.BlockedBy = j.Needs.BlockedBy
 	}
 	if j.OutcomeSize > 0 {
 		d.OutcomeOf, d.HasFailed = j.nameOfAttempt(j.OutcomeSerial-1), j.HasFailed

@@ -3,8 +3,12 @@ package sqlstore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -26,7 +30,7 @@ func placeOf(j job) place { return place{j.at, j.seq} }
 func sections() []section {
 	return []section{
 		{states: []jobwire.State{jobwire.Running}},
-		{states: []jobwire.State{jobwire.Queued}},
+		{states: []jobwire.State{jobwire.Queued, stateWaiting, stateBlocked}},
 		{states: []jobwire.State{jobwire.Done, jobwire.Failed, jobwire.Cancelled}, isLatestFirst: true},
 	}
 }
@@ -34,6 +38,9 @@ func sections() []section {
 // List implements jobstore.Jobs. A page costs the same wherever it begins.
 func (s *store) List(ctx context.Context, filter jobstore.Filter, cursor string, limit int) (jobwire.Page, error) {
 	page := jobwire.Page{Jobs: []jobwire.Job{}}
+	if filter.Prefix != "" {
+		return s.listByID(ctx, filter, cursor, limit)
+	}
 	first, after, err := parseCursor(cursor)
 	if err != nil {
 		return page, err
@@ -56,6 +63,37 @@ func (s *store) List(ctx context.Context, filter jobstore.Filter, cursor string,
 	return page, nil
 }
 
+// listByID reads in the order of the ids, so that a page costs the same however many jobs have the prefix. Its cursor is the
+// rest of the last id, and an exclamation mark.
+func (s *store) listByID(ctx context.Context, filter jobstore.Filter, cursor string, limit int) (jobwire.Page, error) {
+	page := jobwire.Page{Jobs: []jobwire.Job{}}
+	if !canMatch(filter) || !isStorable(cursor) {
+		return page, nil
+	}
+	var states []string
+	for _, part := range sections() {
+		for _, state := range part.statesOf(filter) {
+			states = append(states, "'"+string(state)+"'")
+		}
+	}
+	const unindexed = " || ''" // keeps the planner off a column's index
+	condition, args := conditionOf(filter, unindexed)
+	if cursor != "" {
+		condition, args = condition+` AND id COLLATE "C" > ?`, append(args, filter.Prefix+strings.TrimSuffix(cursor, "!"))
+	}
+	err := s.read(ctx, func(ctx context.Context, db statements) error {
+		jobs, err := db.jobs(ctx, "state"+unindexed+" IN ("+strings.Join(states, ",")+")"+condition+` ORDER BY id COLLATE "C" LIMIT ?`, append(args, limit)...)
+		for _, j := range jobs {
+			page.Jobs = append(page.Jobs, j.describe())
+		}
+		if len(jobs) == limit {
+			page.Next = strings.TrimPrefix(jobs[limit-1].id, filter.Prefix) + "!"
+		}
+		return err
+	})
+	return page, err
+}
+
 func parseCursor(cursor string) (section int, after place, err error) {
 	if cursor == "" {
 		return 0, place{}, nil
@@ -69,15 +107,12 @@ func parseCursor(cursor string) (section int, after place, err error) {
 
 // readSection reads each state by itself, because only then an index has the order.
 func (s *store) readSection(ctx context.Context, part section, filter jobstore.Filter, after place, limit int) (all []job, err error) {
-	if !isStorable(filter.Owner) || !isStorable(filter.Session) {
+	if !canMatch(filter) {
 		return nil, nil
 	}
 	condition, args := part.condition(filter, after)
 	err = s.read(ctx, func(ctx context.Context, db statements) error {
-		for _, state := range part.states {
-			if filter.State != "" && filter.State != state {
-				continue
-			}
+		for _, state := range part.statesOf(filter) {
 			jobs, err := db.jobs(ctx, "state = '"+string(state)+"'"+condition, append(args, limit)...)
 			if err != nil {
 				return err
@@ -93,14 +128,41 @@ func (s *store) readSection(ctx context.Context, part section, filter jobstore.F
 	return all[:min(len(all), limit)], err
 }
 
+// statesOf returns those of a section's states that a filter lets through.
+func (part section) statesOf(filter jobstore.Filter) []jobwire.State {
+	return slices.DeleteFunc(slices.Clone(part.states), func(state jobwire.State) bool {
+		return filter.State != "" && filter.State != job{state: state}.describe().State
+	})
+}
+
+func canMatch(filter jobstore.Filter) bool {
+	return isStorable(filter.Owner) && isStorable(filter.Session) && isStorable(filter.Tool) && isStorable(filter.Prefix)
+}
+
+// conditionOf is empty, or begins with AND. It lacks the state. afterColumn follows the name of each column of text but id.
+func conditionOf(filter jobstore.Filter, afterColumn string) (condition string, args []any) {
+	add := func(isSet bool, more string, values ...any) {
+		if isSet {
+			condition, args = condition+" AND "+more, append(args, values...)
+		}
+	}
+	ofPrefix, bounds := prefixCondition(filter.Prefix)
+	add(filter.Prefix != "", ofPrefix, bounds...)
+	add(filter.Owner != "", "owner"+afterColumn+" = ? AND owner <> ''", filter.Owner)
+	add(filter.Session != "", "line"+afterColumn+" = ? AND line <> ''", lineOfSession(filter.Session))
+	add(filter.Tool != "", "tool"+afterColumn+" = ?", filter.Tool)
+	add(filter.Since != 0, "at >= ?", filter.Since)
+	add(filter.Until != 0, "at < ?", filter.Until)
+	return condition, args
+}
+
+func prefixCondition(prefix string) (condition string, args []any) {
+	return `id COLLATE "C" >= ? AND id COLLATE "C" < ?`, []any{prefix, prefix + string(utf8.MaxRune)}
+}
+
 // condition ends with a parameter for the limit.
 func (part section) condition(filter jobstore.Filter, after place) (condition string, args []any) {
-	if filter.Owner != "" {
-		condition, args = " AND owner = ? AND owner <> ''", append(args, filter.Owner)
-	}
-	if filter.Session != "" {
-		condition, args = condition+" AND line = ? AND line <> ''", append(args, lineOfSession(filter.Session))
-	}
+	condition, args = conditionOf(filter, "")
 	beyond, order := " AND (at, seq) > (?, ?)", " ORDER BY at, seq LIMIT ?"
 	if part.isLatestFirst {
 		beyond, order = " AND (at, seq) < (?, ?)", " ORDER BY at DESC, seq DESC LIMIT ?"
@@ -109,4 +171,37 @@ func (part section) condition(filter jobstore.Filter, after place) (condition st
 		condition, args = condition+beyond, append(args, after.at, after.seq)
 	}
 	return condition + order, args
+}
+
+// EachWaiting implements jobstore.Store.
+func (s *store) EachWaiting(ctx context.Context, filter jobstore.Filter, see func(jobwire.Job, []byte) bool) error {
+	enough := errors.New("enough")
+	seeSome := func(jobs []job) (int64, error) {
+		bySeq := map[int64]job{}
+		for _, j := range jobs {
+			if j.state != jobwire.Running || j.repeats() {
+				bySeq[j.seq] = j
+			}
+		}
+		goesOn := true
+		scan := func(row Row) error {
+			var seq int64
+			var call []byte
+			err := row.Scan(&seq, &call)
+			goesOn = goesOn && err == nil && see(bySeq[seq].describe(), call)
+			return err
+		}
+		err := s.read(ctx, func(ctx context.Context, db statements) error {
+			return db.eachLaterIn(ctx, scan, "SELECT seq, bytes FROM snakepit.call WHERE seq IN (%s)", listOf(slices.Collect(maps.Keys(bySeq))))
+		})
+		if err == nil && !goesOn {
+			err = enough
+		}
+		return 0, err
+	}
+	part := section{states: []jobwire.State{jobwire.Running, jobwire.Queued, stateWaiting, stateBlocked}}
+	if _, err := s.changeAll(ctx, part, filter, seeSome); !errors.Is(err, enough) {
+		return err
+	}
+	return nil
 }

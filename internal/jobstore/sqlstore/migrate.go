@@ -19,6 +19,7 @@ UPDATE snakepit.store SET format = 2;` + historyTables
 
 const sharedFromFormat1 = `
 ALTER TABLE snakepit.store ADD PRIMARY KEY (format);
+ALTER TABLE snakepit.job ALTER COLUMN id TYPE TEXT COLLATE "C";
 ALTER TABLE snakepit.inbox ADD COLUMN unreadable BOOLEAN NOT NULL DEFAULT false;` + commitsTable
 
 // migrate turns format 1 into format 2. No node holds a running job then, so each is rescued.

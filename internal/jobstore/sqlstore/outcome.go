@@ -26,6 +26,9 @@ func (c *change) finish(ran job, o jobstore.Outcome) {
 		c.remove(j)
 	case j.Stop != nil && (o.Verdict == jobstore.NotBegun || errdefs.ReasonOf(o.Err) == errdefs.Cancelled):
 		why := &errdefs.Error{Reason: errdefs.Reason(j.Stop.Reason), Message: j.Stop.Message, MayHaveRun: errdefs.MayHaveRun(o.Err)}
+		if o.Verdict != jobstore.NotBegun {
+			j = c.withFailedAttempt(j, c.attemptOf(j, o))
+		}
 		c.end(j, jobwire.Cancelled, nil, why)
 	case o.Verdict == jobstore.NotBegun:
 		c.giveBack(j, o.Err)
@@ -56,11 +59,16 @@ func (c *change) keepable(j job, o jobstore.Outcome) jobstore.Outcome {
 		return o
 	}
 	e.Ran, e.Hint = true, "let the tool write its result to a file or a bucket"
-	return jobstore.Outcome{Verdict: jobstore.Rejected, Err: e}
+	return jobstore.Outcome{Verdict: jobstore.Rejected, Err: e, Node: o.Node, Worker: o.Worker}
 }
 
 func (c *change) useAttempt(j job, o jobstore.Outcome) {
 	j.Attempt++
+	if o.Err != nil {
+		j = c.withFailedAttempt(j, c.attemptOf(j, o))
+	} else {
+		j.Success = c.attemptOf(j, o)
+	}
 	goesOn := j.Stop == nil && o.Verdict != jobstore.Revoked
 	earliest := c.now
 	if jobstore.IsCrash(o.Err) { // A repeating job skips ever more runs.
@@ -73,8 +81,10 @@ func (c *change) useAttempt(j job, o jobstore.Outcome) {
 	switch {
 	case goesOn && o.Verdict == jobstore.Ended && o.Err != nil && j.Attempt < j.Plan.Attempts:
 		j.Serial, j.Error = j.Serial+1, failureOf(o.Err)
+		c.effects.failed = append(c.effects.failed, failure{job: j.describe(), err: o.Err})
 		c.queue(j, c.now+pauseAfter(j.Attempt, o.Err).Microseconds())
 	case goesOn && next != 0:
+		j = c.keepRun(j, o)
 		j.Attempt = 0
 		c.queue(c.withOutcome(j, o.Result, o.Err), next)
 	case j.Stop != nil && next != 0:
@@ -95,7 +105,14 @@ func (c *change) end(j job, state jobwire.State, result []byte, err error) {
 	j = c.withOutcome(j, result, err)
 	j.state, j.at = state, c.now
 	c.put(j)
-	c.effects.ended = append(c.effects.ended, state)
+	c.noteEnd(j, err)
+}
+
+func (c *change) noteEnd(j job, err error) {
+	c.effects.ended = append(c.effects.ended, j.state)
+	if j.state == jobwire.Failed {
+		c.effects.failed = append(c.effects.failed, failure{job: j.describe(), err: err, isFinal: true})
+	}
 }
 
 // withOutcome stores an outcome for a job's readers. The job's next attempt is another call.

@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	defaultAttempts = 5
+	defaultAttempts   = 5
+	longestAskedPause = 7 * 24 * time.Hour
 	// cronSyntax is that of crontab(5): five fields, of which the two for days are alternatives.
 	cronSyntax = cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor | cron.DowOrDom | cron.StepWildcard | cron.LenientSteps
 	everyHour  = 1<<24 - 1
@@ -26,7 +27,9 @@ const (
 
 // plan says when a job runs. Its times and durations are microseconds.
 type plan struct {
-	First    int64  `json:"first"` // the first due time, from which Every counts
+	First    int64  `json:"first"`        // the first due time, from which Every counts
+	At       int64  `json:"at,omitempty"` // as it was asked for, as is After
+	After    int64  `json:"after,omitempty"`
 	Every    int64  `json:"every,omitempty"`
 	Cron     string `json:"cron,omitempty"`
 	Picked   string `json:"picked,omitempty"` // Cron with a value for each random range; empty: it has none
@@ -42,6 +45,9 @@ func planOf(n jobstore.New, now int64) (plan, error) {
 		return plan{}, err
 	}
 	p := plan{First: max(s.At, now+s.After, now), Every: s.Every, Cron: strings.Join(strings.Fields(s.Cron), " "), Zone: s.Zone, Attempts: 1, Timeout: s.Timeout}
+	if p.Every != 0 || p.Cron != "" {
+		p.At, p.After = s.At, s.After
+	}
 	if s.Idempotent {
 		p.Attempts = cmp.Or(s.Attempts, defaultAttempts)
 	}
@@ -137,8 +143,11 @@ func isRepeatedTime(t time.Time) bool {
 	return !changed.IsZero() && t.Sub(changed) < time.Duration(formerOffset-offset)*time.Second
 }
 
-// pauseAfter returns the pause after an attempt: about 1 s, 4 s, 16 s and so on, up to an hour.
+// pauseAfter returns the pause after an attempt: what its tool has asked for, or else about 1 s, 4 s, 16 s and so on, up to an hour.
 func pauseAfter(attempt int, err error) time.Duration {
+	if e := errdefs.Of(err); e.Ran && e.RetryAfter > 0 {
+		return min(e.RetryAfter, longestAskedPause)
+	}
 	pause := min(time.Second<<(2*min(attempt-1, 6)), time.Hour)
 	pause += rand.N(pause / 10) //nolint:gosec // Jobs that have failed together needn't come back together.
 	return max(pause, min(errdefs.Of(err).RetryAfter, time.Hour))

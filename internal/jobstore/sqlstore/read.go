@@ -15,6 +15,7 @@ const firstLook = 10 * time.Millisecond
 // Get implements jobstore.Jobs.
 func (s *store) Get(ctx context.Context, id string) (jobwire.Job, error) {
 	j, err := s.find(ctx, id)
+	j.IsDeferred = j.IsDeferred && !s.isOnlyRecord(j, s.clock.now()) // Its key is free.
 	return j.describe(), err
 }
 

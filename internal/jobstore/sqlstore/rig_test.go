@@ -37,6 +37,7 @@ type rig struct {
 	stop   func()
 
 	refused  atomic.Pointer[string] // the tool whose jobs wait
+	failed   sync.Map               // by id: whether the latest failure was final
 	released sync.Map               // the set of attempts
 }
 
@@ -62,7 +63,8 @@ func newRig(t *testing.T, server *testpostgres.Server) *rig {
 		Log: hclog.NewNullLogger(), Run: r.hold, AllNodesAreCurrent: func() bool { return true },
 		Release: func(_ context.Context, attempt string) { r.released.Store(attempt, true) }, Refusal: r.refusal,
 		IsSuspect: func(pool, tool string) bool { return r.refusal(pool, tool) != nil },
-		Limits:    func() map[string]int { return map[string]int{"p": int(r.room.Load())} },
+		RecordTTL: time.Hour, Failed: func(job jobwire.Job, _ error, isFinal bool) { r.failed.Store(job.ID, isFinal) },
+		Limits: func() map[string]int { return map[string]int{"p": int(r.room.Load())} },
 	}
 	if server != nil {
 		r.driver, r.cfg.URL = postgres.Driver(), server.URL()

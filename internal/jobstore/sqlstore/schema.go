@@ -26,7 +26,7 @@ const writerLock = "8317692675691145588"
 const tables = `
 CREATE TABLE snakepit.store (format BIGINT PRIMARY KEY, owner TEXT NOT NULL, paused TEXT NOT NULL, set_back BIGINT NOT NULL);
 CREATE TABLE snakepit.job (
-	seq INTEGER PRIMARY KEY, id TEXT UNIQUE, owner TEXT NOT NULL, pool TEXT NOT NULL, party TEXT NOT NULL, line TEXT NOT NULL,
+	seq INTEGER PRIMARY KEY, id TEXT COLLATE "C" UNIQUE, owner TEXT NOT NULL, pool TEXT NOT NULL, party TEXT NOT NULL, line TEXT NOT NULL,
 	state TEXT NOT NULL, at BIGINT NOT NULL, ready BIGINT NOT NULL, taken BIGINT NOT NULL, detail TEXT NOT NULL,
 	tool TEXT NOT NULL DEFAULT '', parent BIGINT NOT NULL DEFAULT 0
 );
@@ -41,10 +41,12 @@ CREATE TABLE snakepit.turn (pool TEXT NOT NULL, party TEXT NOT NULL, ready BIGIN
 CREATE INDEX turn_by_time ON snakepit.turn (pool, ready);
 CREATE TABLE snakepit.usage (owner TEXT PRIMARY KEY, jobs BIGINT NOT NULL, bytes BIGINT NOT NULL);` + historyTables
 
-// historyTables are reserved for the attempts of a job, and for the jobs that it waits for. Nothing writes them.
+// historyTables have the attempts of a job that have failed, and the jobs that it needs.
 const historyTables = `
+CREATE INDEX job_by_tool ON snakepit.job (tool, state, at, seq);
 CREATE TABLE snakepit.attempt (seq BIGINT NOT NULL, serial BIGINT NOT NULL, record BLOB NOT NULL, PRIMARY KEY (seq, serial));
-CREATE TABLE snakepit.need (seq BIGINT NOT NULL, needed BIGINT NOT NULL, PRIMARY KEY (seq, needed))`
+CREATE TABLE snakepit.need (seq BIGINT NOT NULL, needed BIGINT NOT NULL, PRIMARY KEY (seq, needed));
+CREATE INDEX need_by_needed ON snakepit.need (needed)`
 
 const sharedTables = `
 CREATE TABLE snakepit.node (id TEXT PRIMARY KEY, start TEXT NOT NULL, owner TEXT NOT NULL, seen TIMESTAMPTZ NOT NULL);

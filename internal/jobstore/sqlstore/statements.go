@@ -65,7 +65,7 @@ func into(targets ...any) func(Row) error {
 
 func (s statements) spell(query string) string {
 	if !s.isShared {
-		return strings.ReplaceAll(query, "snakepit.", "")
+		return strings.ReplaceAll(strings.ReplaceAll(query, "snakepit.", ""), ` COLLATE "C"`, "") // SQLite compares bytes anyway.
 	}
 	var numbered strings.Builder
 	for i, part := range strings.Split(strings.ReplaceAll(query, "snakepit.", s.schema+"."), "?") {

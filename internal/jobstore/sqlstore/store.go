@@ -26,6 +26,7 @@ type store struct {
 	// Only the upkeep uses these.
 	kept                 []string // the files of the last stop's outcomes that aren't stored yet
 	hasRetriedUnreadable bool
+	sweep                sweep
 
 	clock   clock
 	witness witness

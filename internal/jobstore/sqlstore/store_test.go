@@ -48,6 +48,16 @@ func rules() map[string]func(*rig) {
 		"a crashing repetition skips runs":        crashingRepetitionSkipsRuns,
 		"an early retry keeps the first run":      earlyRetryKeepsTheFirstRun,
 		"a later format is left alone":            laterFormatIsLeftAlone,
+		"a record has each attempt":               recordHasEachAttempt,
+		"a failed run is retried by itself":       failedRunIsRetriedBesideItsSchedule,
+		"a failed job outlasts its id":            failedJobOutlastsItsID,
+		"old records give way to new jobs":        oldRecordsGiveWayToNewJobs,
+		"filters find and change jobs":            filtersFindAndChangeJobs,
+		"a job waits for those that it needs":     jobWaitsForThoseThatItNeeds,
+		"needs bind to jobs and not to ids":       needsBindToJobsAndNotToIDs,
+		"a needed result stays until it's read":   neededResultStaysUntilItIsRead,
+		"a retried part holds its job back again": retriedPartHoldsItsJobBackAgain,
+		"a schedule with another start is new":    scheduleWithAnotherStartIsReplaced,
 	}
 }
 

@@ -4,7 +4,11 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"slices"
+	"strings"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -21,12 +25,13 @@ type record struct {
 	Detail  detail `json:"detail"`
 	Replace bool   `json:"replace"`
 	// Delay counts from the transaction, by the clock that starts the job; nil: the plan has a time.
-	Delay *int64 `json:"delay"`
-	Call  []byte `json:"call"`
+	Delay *int64   `json:"delay"`
+	Call  []byte   `json:"call"`
+	Needs []string `json:"needs,omitempty"`
 }
 
 func recordOf(n jobstore.New, now int64) (record, error) {
-	for _, name := range []string{n.ID, n.Plan.Session, n.Party} {
+	for _, name := range append([]string{n.ID, n.Plan.Session, n.Party}, n.Plan.Needs...) {
 		if !isStorable(name) {
 			return record{}, errdefs.New(errdefs.InvalidArguments, "the id, the session and the caller of a job can't have a NUL: %q", names.Cut(name))
 		}
@@ -36,6 +41,10 @@ func recordOf(n jobstore.New, now int64) (record, error) {
 	d.IsDeclared, d.IsDeferred, d.Yields = n.IsDeclared, n.IsDeferred, n.Yields
 	d.Sender = shorten(n.Plan.Nonce)
 	r := record{ID: n.ID, Owner: n.Owner, Pool: n.Plan.Pool, Party: n.Party, Detail: d, Replace: n.Plan.Replace, Call: n.Call}
+	if len(n.Plan.Needs) > 0 {
+		r.Needs = slices.Compact(slices.Sorted(slices.Values(n.Plan.Needs)))
+		r.Detail.Needs = needs{Total: len(r.Needs), AnyEnd: n.Plan.AnyEnd, Digest: xxhash.Sum64String(strings.Join(r.Needs, "\x00"))}
+	}
 	if n.Plan.At == 0 && p.Cron == "" {
 		r.Delay = new(max(n.Plan.After, 0))
 	}
@@ -54,18 +63,37 @@ func (s *store) Submit(ctx context.Context, n jobstore.New) (jobwire.Job, error)
 	if err != nil {
 		return jobwire.Job{}, err
 	}
-	store := func(c *change) (job, error) {
-		if found, err := c.check(r); found.exists() || err != nil {
-			return found, err
+	return s.withRoom(ctx, r, s.submit)
+}
+
+// withRoom repeats an action for as long as old records can give way to it.
+func (s *store) withRoom(ctx context.Context, r record, act func(context.Context, record) (jobwire.Job, error)) (jobwire.Job, error) {
+	for {
+		described, err := act(ctx, r)
+		isFull := errors.Is(err, errOwnBytes) || errors.Is(err, errAllBytes)
+		if !isFull || !s.makeRoom(ctx, r.Owner, errors.Is(err, errAllBytes)) {
+			return described, err
 		}
-		return c.add(r), nil
+	}
+}
+
+func (s *store) submit(ctx context.Context, r record) (jobwire.Job, error) {
+	store := func(ctx context.Context, c *change) (job, error) {
+		found, err := c.check(r, false)
+		switch {
+		case err != nil:
+			return found, err
+		case found.exists():
+			return c.renew(found, r), nil
+		}
+		return c.add(ctx, r)
 	}
 	inboxFirst := errdefs.New(errdefs.Internal, "the inbox has earlier jobs")
-	stored, err := s.changeJob(ctx, r.step(), func(c *change) (job, error) {
+	stored, err := s.changeJob(ctx, r.step(), func(ctx context.Context, c *change) (job, error) {
 		if c.hasInbox {
 			return job{}, inboxFirst
 		}
-		return store(c)
+		return store(ctx, c)
 	})
 	if !errors.Is(err, inboxFirst) {
 		return stored, err
@@ -77,37 +105,73 @@ func (s *store) Submit(ctx context.Context, n jobstore.New) (jobwire.Job, error)
 }
 
 // check returns the job that a record repeats, or refuses the record.
-func (c *change) check(r record) (repeated job, err error) {
+func (c *change) check(r record, isForInbox bool) (repeated job, err error) {
 	if found, err := c.repeatedBy(r); found.exists() || err != nil {
 		return found, err
 	}
+	if err := c.checkNeeds(r, isForInbox); err != nil {
+		return job{}, err
+	}
 	more := r.job(1, c.now).usage()
-	if former := c.withID(r.ID); former.owner == r.Owner {
+	if former := c.withID(r.ID); former.owner == r.Owner && !c.store.isOnlyRecord(former, c.now) {
 		more = more.minus(former.usage())
 	}
 	return job{}, c.checkQuota(r.Owner, more, 1)
 }
 
+// repeatedBy takes the replacement of a schedule by itself for a repeat, so that it keeps its next time and its due run.
 func (c *change) repeatedBy(r record) (job, error) {
 	found := c.withID(r.ID)
-	isSentAgain := found.Sender != "" && found.Sender == r.Detail.Sender
-	if !found.exists() || (r.Replace && !isSentAgain) {
+	if !found.exists() || c.store.isOnlyRecord(found, c.now) {
 		return job{}, nil
 	}
 	has, wants := found.Plan, r.Detail.Plan
-	if found.Digest == r.Detail.Digest && has.Every == wants.Every && has.Cron == wants.Cron && has.Zone == wants.Zone {
+	isAlike := found.Digest == r.Detail.Digest && has.Every == wants.Every && has.Cron == wants.Cron && has.Zone == wants.Zone &&
+		found.Needs.Digest == r.Detail.Needs.Digest && found.Needs.AnyEnd == r.Detail.Needs.AnyEnd
+	isSentAgain := found.Sender != "" && found.Sender == r.Detail.Sender
+	isSameSchedule := isAlike && has.At == wants.At && has.After == wants.After &&
+		found.repeats() && found.isUnfinished() && found.Stop == nil && found.owner == r.Owner
+	switch {
+	case r.Replace && !isSentAgain && !isSameSchedule:
+		return job{}, nil
+	case isAlike:
 		return found, nil
 	}
-	e := errdefs.New(errdefs.Conflict, "a job with this id has another tool, pool, session, repetition or other arguments")
+	e := errdefs.New(errdefs.Conflict, "a job with this id has another tool, pool, session, repetition, other needs or other arguments")
 	e.Hint = "choose another id, or set replace"
 	return job{}, e
 }
 
+// renew gives a schedule the options of its replacement.
+func (c *change) renew(j job, r record) job {
+	if !r.Replace || !j.repeats() || !j.isUnfinished() {
+		return j
+	}
+	j.Plan.Attempts, j.Plan.Timeout = r.Detail.Plan.Attempts, r.Detail.Plan.Timeout
+	j.CallSize, j.IsDeclared, j.Yields = r.Detail.CallSize, r.Detail.IsDeclared, r.Detail.Yields
+	c.afterRows("UPDATE snakepit.call SET bytes = ? WHERE seq = ?", r.Call, j.seq)
+	c.put(j)
+	return j
+}
+
 // add stores a job, in place of the job that has its id.
-func (c *change) add(r record) job {
+func (c *change) add(ctx context.Context, r record) (job, error) {
+	if c.withID(r.ID).exists() && len(c.unwritten.later) > 0 { // A run may yet have to copy that job's call.
+		if err := c.flush(ctx); err != nil {
+			return job{}, err
+		}
+	}
+	former := c.withID(r.ID)
+	staysAsRecord := c.store.isOnlyRecord(former, c.now)
+	if former.exists() && !former.isUnfinished() {
+		needed, err := c.stillNeeded(ctx, []job{former})
+		if err != nil {
+			return job{}, err
+		}
+		staysAsRecord = staysAsRecord || needed[former.seq]
+	}
 	c.lastSeq++
 	j := r.job(c.lastSeq, c.now)
-	former := c.withID(r.ID)
 	if j.line == "" && former.line == lineOfID(r.ID) {
 		j.line = former.line
 	}
@@ -118,12 +182,18 @@ func (c *change) add(r record) job {
 		}
 		former.id, former.FormerID = "", r.ID
 		c.put(former)
+	case staysAsRecord:
+		former.id = withSuffix(former.id)
+		c.put(former)
 	case former.exists():
 		c.remove(former)
 	}
-	c.put(j)
+	if len(r.Needs) > 0 {
+		j = c.bindNeeds(j, r.Needs)
+	}
+	c.settle(j)
 	c.unwritten.calls[j.seq] = r.Call
-	return j
+	return c.known[j.seq], nil
 }
 
 func (r record) job(seq, now int64) job {
@@ -140,5 +210,5 @@ func (r record) job(seq, now int64) job {
 }
 
 func (r record) step() *step {
-	return &step{ids: []string{r.ID}, owners: []string{r.Owner}, size: len(r.Call)}
+	return &step{ids: append([]string{r.ID}, r.Needs...), owners: []string{r.Owner}, size: len(r.Call)}
 }

@@ -19,10 +19,13 @@ type unstored struct {
 	Taken   int64            `json:"taken"`
 	Verdict jobstore.Verdict `json:"verdict"`
 	Outcome []byte           `json:"outcome"` // as in the table outcome
+	Node    string           `json:"node,omitempty"`
+	Worker  string           `json:"worker,omitempty"`
 }
 
 func (s *store) keepOutcome(j job, o jobstore.Outcome) {
 	kept := unstored{Seq: j.seq, Nonce: j.Nonce, Serial: j.Serial, Taken: j.taken, Verdict: o.Verdict, Outcome: encodeOutcome(o.Result, o.Err)}
+	kept.Node, kept.Worker = o.Node, o.Worker
 	data, _ := json.Marshal(kept) // Each field has an encoding.
 	if err := replaceFile(filepath.Join(s.folder(), unstoredFile(j.attemptName())), data); err != nil {
 		s.cfg.Log.Error("a job's outcome is lost: neither the database nor the data directory takes it", "job", j.id, "error", err)
@@ -50,7 +53,7 @@ func (s *store) storeKept(ctx context.Context, path string) error {
 		s.cfg.Log.Error("a job's outcome can't be read; its file stays", "file", path, "error", err)
 		return nil
 	}
-	o := jobstore.Outcome{Verdict: kept.Verdict}
+	o := jobstore.Outcome{Verdict: kept.Verdict, Node: kept.Node, Worker: kept.Worker}
 	o.Result, o.Err = decodeOutcome(kept.Outcome)
 	ran := job{seq: kept.Seq, taken: kept.Taken, detail: detail{Nonce: kept.Nonce, Serial: kept.Serial}}
 	if _, err := s.finish(ctx, ran, o); err != nil {

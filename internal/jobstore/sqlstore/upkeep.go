@@ -8,12 +8,8 @@ import (
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
-const (
-	// upkeepEvery is how late a rescue, a report of progress, and a cancel from another node are at most.
-	upkeepEvery = 500 * time.Millisecond
-	// expiriesAtOnce bounds the transactions of one upkeep that delete ended jobs.
-	expiriesAtOnce = 16
-)
+// upkeepEvery is how late a rescue, a report of progress, and a cancel from another node are at most.
+const upkeepEvery = 500 * time.Millisecond
 
 // every runs a task until ctx ends.
 func every(ctx context.Context, pause time.Duration, task func(context.Context)) {
@@ -46,11 +42,7 @@ func (s *store) keepUp(ctx context.Context) {
 	}
 	_ = s.rescue(ctx, running)
 	_ = s.storeProgress(ctx, running)
-	for range expiriesAtOnce {
-		if isFull, err := s.expire(ctx); !isFull || err != nil {
-			break
-		}
-	}
+	_ = s.expire(ctx)
 	if s.db.Shrink != nil {
 		_ = s.db.Shrink(ctx)
 	}
@@ -69,23 +61,6 @@ func (s *store) storeProgress(ctx context.Context, running []job) error {
 			if p := reports[j.run()]; p != nil {
 				j.Progress = p
 				c.put(j)
-			}
-		}
-		return nil
-	})
-}
-
-// expire deletes some of the jobs that have ended more than the TTL ago, and reports whether there may be more.
-func (s *store) expire(ctx context.Context) (isFull bool, err error) {
-	before := s.clock.now() - s.cfg.TTL.Microseconds()
-	jobs, err := s.db.reads().jobs(ctx, "state IN ('done', 'failed', 'cancelled') AND at < ? ORDER BY state, at LIMIT ?", before, maxSteps)
-	if err != nil {
-		return false, err
-	}
-	return len(jobs) == maxSteps, s.changeEach(ctx, jobs, func(_ context.Context, c *change, current []job) error {
-		for _, j := range current {
-			if !j.isUnfinished() && j.at < before {
-				c.remove(j)
 			}
 		}
 		return nil

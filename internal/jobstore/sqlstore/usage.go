@@ -2,6 +2,7 @@ package sqlstore
 
 import (
 	"context"
+	"errors"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -11,6 +12,12 @@ const (
 	allOwners = "/"
 	// quotasInAll is how many callers' quotas the store takes. An issuer of JWTs can make any number of callers.
 	quotasInAll = 10
+)
+
+// These are the causes of the refusals for which records give way.
+var (
+	errOwnBytes = errors.New("the caller's bytes")
+	errAllBytes = errors.New("all callers' bytes")
 )
 
 // usage counts an owner's unfinished jobs, and the bytes of all its jobs.
@@ -49,13 +56,13 @@ func (c *change) count(owner string, more usage) {
 
 // checkQuota refuses what would take an owner, or all owners, beyond some quotas.
 func (c *change) checkQuota(owner string, more usage, quotas int64) error {
-	if err := c.checkUsage("the caller's jobs", c.usage[owner], more, quotas); err != nil {
+	if err := c.checkUsage("the caller's jobs", errOwnBytes, c.usage[owner], more, quotas); err != nil {
 		return err
 	}
-	return c.checkUsage("the jobs of all callers", c.usage[allOwners], more, quotas*quotasInAll)
+	return c.checkUsage("the jobs of all callers", errAllBytes, c.usage[allOwners], more, quotas*quotasInAll)
 }
 
-func (c *change) checkUsage(whose string, has, more usage, quotas int64) error {
+func (c *change) checkUsage(whose string, tooManyBytes error, has, more usage, quotas int64) error {
 	cfg := c.store.cfg
 	switch {
 	case more.jobs > 0 && has.jobs+more.jobs > quotas*cfg.MaxJobs:
@@ -65,7 +72,7 @@ func (c *change) checkUsage(whose string, has, more usage, quotas int64) error {
 	case more.bytes > 0 && has.bytes+more.bytes > quotas*cfg.MaxBytes:
 		e := errdefs.New(errdefs.RateLimited, "%s take %d bytes, and %d more are too many; this one wasn't stored", whose, has.bytes, more.bytes)
 		e.Hint = "a job counts until job_ttl after its end; the knob max_job_bytes sets the limit"
-		return e
+		return e.Because(tooManyBytes)
 	}
 	return nil
 }

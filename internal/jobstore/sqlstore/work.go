@@ -2,7 +2,6 @@ package sqlstore
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/jobstore"
@@ -21,6 +20,9 @@ func (s *store) work(ctx context.Context, j job) {
 	s.held.end(id)
 	if o.Verdict != jobstore.Undecided {
 		s.storeOutcome(ctx, j, o)
+	}
+	if j.Runs >= keptRuns {
+		_ = s.trimRuns(ctx, j) // The next run tries again.
 	}
 }
 
@@ -55,8 +57,6 @@ func (s *store) callOf(ctx context.Context, j job) (call []byte, err error) {
 
 // IsWithdrawn implements jobstore.Store.
 func (s *store) IsWithdrawn(ctx context.Context, attempt string) (isWithdrawn bool) {
-	var seq int64
-	_, _ = fmt.Sscanf(attempt, "%d-", &seq) // No job has the seq zero.
 	scan := func(rows Row) error {
 		var paused string
 		j, err := scanJob(rows, &paused)
@@ -64,7 +64,7 @@ func (s *store) IsWithdrawn(ctx context.Context, attempt string) (isWithdrawn bo
 		return err
 	}
 	_ = s.read(ctx, func(ctx context.Context, db statements) error {
-		return db.each(ctx, scan, "SELECT "+jobColumns+", (SELECT paused FROM snakepit.store) FROM snakepit.job WHERE seq = ?", seq)
+		return db.each(ctx, scan, "SELECT "+jobColumns+", (SELECT paused FROM snakepit.store) FROM snakepit.job WHERE seq = ?", seqOfAttempt(attempt))
 	})
 	return isWithdrawn
 }

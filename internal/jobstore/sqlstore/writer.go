@@ -230,6 +230,9 @@ func (s *store) takeEffect(e effects) {
 	for _, run := range e.stopped {
 		s.held.stop(run)
 	}
+	for _, f := range e.failed {
+		s.cfg.Failed(f.job, f.err, f.isFinal)
+	}
 	s.countEnded(e.ended)
 	s.waiters.wake(e.changed)
 }

@@ -36,6 +36,10 @@ type job struct {
 	isStream, isDeclared bool
 	latest               *run // nil: it hasn't run
 	replaced             *run // of the job that had its id; may be nil
+	isReplaced           bool
+	needs                []*job
+	depth                int // of the longest chain of jobs that it needs
+	attempts             []jobwire.Attempt
 }
 
 // New starts nothing.
@@ -45,27 +49,38 @@ func New(engine *host.Host) *Queue { return &Queue{engine: engine} }
 func (q *Queue) Answer(r jobwire.Request, isDeclared bool) (any, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	switch {
-	case q.isClosed:
+	if q.isClosed {
 		return nil, errClosed()
+	}
+	q.settleAll()
+	switch {
 	case r.Op == jobwire.Submit && r.Job != nil:
 		return q.submit(cmp.Or(r.ID, rand.Text()), *r.Job, isDeclared)
 	case r.Op == jobwire.List:
-		return q.list(r), nil
-	case r.Op != jobwire.Get && r.Op != jobwire.Cancel && r.Op != jobwire.Retry:
+		return q.list(r), r.CheckFilter()
+	case r.Op == jobwire.CancelAll || r.Op == jobwire.RetryAll:
+		return q.changeAll(r)
+	case !slices.Contains([]jobwire.Op{jobwire.Get, jobwire.Read, jobwire.Cancel, jobwire.Retry}, r.Op):
 		return nil, errdefs.New(errdefs.Unimplemented, "the jobs of snakepittest have no operation %q", r.Op)
 	}
 	j, err := q.find(r.ID)
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, err
-	}
-	if r.Op == jobwire.Cancel {
+	case r.Op == jobwire.Read:
+		return j.record(), nil
+	case r.Op == jobwire.Retry:
+		err = j.retry()
+	case r.Op == jobwire.Cancel && r.WithNeeds:
+		j.cancelWithNeeds()
+	case r.Op == jobwire.Cancel:
 		j.cancel()
 	}
-	if r.Op == jobwire.Retry {
-		err = j.retry()
-	}
 	return j.Job, err
+}
+
+func (j *job) record() jobwire.Record {
+	return jobwire.Record{Job: j.Job, Args: j.call.Args, Attempts: slices.Clone(j.attempts), Needs: j.call.Needs}
 }
 
 // Has reports whether a job has this id.
@@ -109,11 +124,14 @@ func (q *Queue) submit(id string, s jobwire.Submission, isDeclared bool) (jobwir
 		return jobwire.Job{}, err
 	}
 	j.isDeclared = isDeclared
+	if err := q.bindNeeds(j); err != nil {
+		return jobwire.Job{}, err
+	}
 	earlier, _ := q.find(id) // nil: the id is free
 	switch {
 	case earlier == nil:
 	case s.Replace:
-		j.replaced = cmp.Or(earlier.latest, earlier.replaced)
+		j.replaced, earlier.isReplaced = cmp.Or(earlier.latest, earlier.replaced), true
 		q.jobs = slices.DeleteFunc(q.jobs, func(other *job) bool { return other == earlier })
 	case isSameCall(earlier.call, j.call):
 		return earlier.Job, nil
@@ -155,21 +173,12 @@ func isSameCall(a, b jobwire.Submission) bool {
 	if a.Tool != b.Tool || a.Pool != b.Pool || a.Session != b.Session || a.Every != b.Every || a.Cron != b.Cron || a.Zone != b.Zone {
 		return false
 	}
+	if !slices.Equal(a.Needs, b.Needs) {
+		return false
+	}
 	var first, second any
 	return bytes.Equal(a.Args, b.Args) ||
 		values.Decode(a.Args, &first) == nil && values.Decode(b.Args, &second) == nil && reflect.DeepEqual(first, second)
-}
-
-func (q *Queue) list(r jobwire.Request) (page jobwire.Page) {
-	ended := slices.DeleteFunc(slices.Clone(q.jobs), func(j *job) bool { return j.Ended == 0 })
-	slices.SortStableFunc(ended, func(a, b *job) int { return cmp.Compare(a.Ended, b.Ended) })
-	slices.Reverse(ended)
-	for _, j := range slices.Concat(q.inState(jobwire.Running), q.inState(jobwire.Queued), ended) {
-		if cmp.Or(r.State, j.State) == j.State && cmp.Or(r.Session, j.Session) == j.Session && r.Caller == "" {
-			page.Jobs = append(page.Jobs, j.Job)
-		}
-	}
-	return page
 }
 
 // inState lists jobs by their due times.

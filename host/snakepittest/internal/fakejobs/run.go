@@ -35,6 +35,7 @@ func (q *Queue) RunAll(ctx context.Context) error {
 	q.mu.Lock()
 	queued := q.inState(jobwire.Queued)
 	q.mu.Unlock()
+	slices.SortStableFunc(queued, func(a, b *job) int { return cmp.Compare(a.depth, b.depth) })
 	var failures []error
 	for _, j := range queued {
 		if ctx.Err() != nil {
@@ -49,6 +50,7 @@ func (q *Queue) RunAll(ctx context.Context) error {
 
 // Result returns the outcome of a job's latest run. A job that hasn't run starts now, after its session's earlier jobs.
 func (q *Queue) Result(ctx context.Context, id string) ([]byte, error) {
+	q.runNeeds(ctx, id)
 	r, err := q.latestRun(id) //nolint:contextcheck // a run outlives its caller
 	if err != nil {
 		return nil, err
@@ -69,21 +71,23 @@ func (q *Queue) latestRun(id string) (*run, error) {
 		return nil, errdefs.New(errdefs.Cancelled, "job %q was cancelled", id)
 	case j.latest != nil:
 		return j.latest, nil
+	case !j.settle():
+		return nil, errdefs.New(errdefs.Conflict, "job %q can't run, since a job that it needs has failed, or was cancelled or replaced", id)
 	}
 	queued := q.inState(jobwire.Queued)
 	for _, earlier := range queued[:slices.Index(queued, j)] {
-		if j.Session != "" && earlier.Session == j.Session {
+		if j.Session != "" && earlier.Session == j.Session && earlier.settle() {
 			q.start(earlier)
 		}
 	}
 	return q.start(j), nil
 }
 
-// startIfQueued returns nil for a job that was started, cancelled or replaced meanwhile.
+// startIfQueued returns nil for a job that was started, cancelled or replaced meanwhile, or that waits for others.
 func (q *Queue) startIfQueued(j *job) *run {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.isClosed || j.State != jobwire.Queued || !slices.Contains(q.jobs, j) {
+	if q.isClosed || j.isReplaced || !j.settle() {
 		return nil
 	}
 	return q.start(j)
@@ -106,8 +110,10 @@ func (q *Queue) start(j *job) *run {
 		for _, earlier := range before {
 			_, _ = earlier.wait(ctx) // Its outcome isn't this job's.
 		}
-		for isOver := false; !isOver; isOver = q.note(j, r.err) {
+		for isOver := false; !isOver; {
+			began := time.Now()
 			r.result, r.err = q.attempt(ctx, j)
+			isOver = q.note(j, began, r.err)
 		}
 	})
 	return r
@@ -154,7 +160,7 @@ func (q *Queue) attempt(ctx context.Context, j *job) ([]byte, error) {
 }
 
 // note records the end of an attempt, and reports whether that ends the run.
-func (q *Queue) note(j *job, err error) (isOver bool) {
+func (q *Queue) note(j *job, began time.Time, err error) (isOver bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	j.Attempt++
@@ -162,10 +168,11 @@ func (q *Queue) note(j *job, err error) (isOver bool) {
 	if err != nil {
 		j.Error = &jobwire.Failure{Reason: string(errdefs.ReasonOf(err)), Message: errdefs.Of(err).Message}
 	}
+	j.attempts = append(j.attempts, jobwire.Attempt{Began: began.UnixMicro(), Ended: time.Now().UnixMicro(), Error: j.Error})
 	switch {
 	case j.IsStopping:
 		j.end(jobwire.Cancelled)
-	case err != nil && j.Attempt < j.Attempts && slices.Contains(q.jobs, j):
+	case err != nil && j.Attempt < j.Attempts && !j.isReplaced && !jobwire.NeedsCorrection(err):
 		return false
 	case j.Every != 0 || j.Cron != "":
 		j.State, j.Attempt, j.Due = jobwire.Queued, 0, max(j.Due, time.Now().UnixMicro())+j.Every

@@ -181,7 +181,11 @@ class Context:
             call = cast("mcpclient.Telling", port)  # only a batch's port isn't, without metadata
             address = metadata.pop(mcpclient.KEY)
             self._mcp_client = mcpclient.McpClient(call, address) if address else None
+        self.job_id = ""
+        """The id of the stored job that this call runs, as its caller knows it; may be empty."""
         if metadata and not hostmetadata.KEYS.isdisjoint(metadata):
+            if call_id.startswith(hostmetadata.ATTEMPT):
+                self.job_id = metadata.get(hostmetadata.JOB, "")
             metadata = {k: v for k, v in metadata.items() if k not in hostmetadata.KEYS}
         self.metadata: Mapping[str, str] = metadata if metadata is not None else {}
         """Strings from the caller, such as a trace context."""
@@ -317,7 +321,7 @@ class Context:
         if self._port.in_loop():
             raise RuntimeError("ctx.submit would block the event loop: use await ctx.asubmit(…)")
         options.setdefault("session", self._session_id or None)
-        return self._ask_jobs(jobs.submit_request(tool, arguments, options))
+        return str(self._ask_jobs(jobs.submit_request(tool, arguments, options))["id"])
 
     async def asubmit(
         self,
@@ -328,7 +332,8 @@ class Context:
     ) -> str:
         """Does what submit does, from an ``async def`` tool."""
         options.setdefault("session", self._session_id or None)
-        return await self._ask_jobs_async(jobs.submit_request(tool, arguments, options))
+        job = await self._ask_jobs_async(jobs.submit_request(tool, arguments, options))
+        return str(job["id"])
 
     def cancel_job(self, job_id: str) -> bool:
         """Cancels a job that a tool of this session has submitted. An ended job stays as it is.
@@ -356,19 +361,40 @@ class Context:
             return False
         return True
 
-    def _ask_jobs(self, request: dict[str, Any]) -> str:
-        request = jobs.from_tool(request, self._session_id, self._identity)
-        with jobs.explaining_old_host():
-            with jobs.unless_host_lost():
-                return str(self._port.ask(jobs.TOOL, request)["id"])
-            return str(self._port.ask(jobs.TOOL, request)["id"])
+    def needed(self) -> Iterator[jobs.NeededJob]:
+        """Gives the jobs that this job ``needs``, with their results, in the order of submission.
 
-    async def _ask_jobs_async(self, request: dict[str, Any]) -> str:
+        Raises:
+            RuntimeError: it would block this thread's event loop; use ``ctx.aneeded()``.
+        """
+        if self._port.in_loop():
+            raise RuntimeError("ctx.needed would block the event loop: use async for ctx.aneeded()")
+        request = {"op": "needed", "id": "", "after": ""}
+        while request:
+            some, request = jobs.read_needed(self._ask_jobs(request), request)
+            yield from some
+
+    async def aneeded(self) -> AsyncIterator[jobs.NeededJob]:
+        """Does what needed does, for ``async for``."""
+        request = {"op": "needed", "id": "", "after": ""}
+        while request:
+            some, request = jobs.read_needed(await self._ask_jobs_async(request), request)
+            for job in some:
+                yield job
+
+    def _ask_jobs(self, request: dict[str, Any]) -> Any:
         request = jobs.from_tool(request, self._session_id, self._identity)
         with jobs.explaining_old_host():
             with jobs.unless_host_lost():
-                return str((await self._port.ask_async(jobs.TOOL, request))["id"])
-            return str((await self._port.ask_async(jobs.TOOL, request))["id"])
+                return self._port.ask(jobs.TOOL, request)
+            return self._port.ask(jobs.TOOL, request)
+
+    async def _ask_jobs_async(self, request: dict[str, Any]) -> Any:
+        request = jobs.from_tool(request, self._session_id, self._identity)
+        with jobs.explaining_old_host():
+            with jobs.unless_host_lost():
+                return await self._port.ask_async(jobs.TOOL, request)
+            return await self._port.ask_async(jobs.TOOL, request)
 
     def run(self, *args: Any, **options: Any) -> subprocess.CompletedProcess[Any]:
         """Runs a program as ``subprocess.run`` does, and ends it with the call.
@@ -440,7 +466,9 @@ class Context:
 
         If the adapter configures logging itself, its own levels and formats apply.
         """
-        return log.for_call(self.tool, self.call_id, self._session_id, self._mcp_client)
+        return log.for_call(
+            self.tool, self.call_id, self._session_id, self._mcp_client, self.job_id
+        )
 
 
 class Input(Generic[T_co]):
@@ -514,6 +542,7 @@ def log_fields() -> dict[str, str]:
         return {}
     call, span = current(), tracing.current()
     fields = {"tool": call.tool, "call": call.call_id, "session": call._session_id}  # noqa: SLF001  the SDK's own
+    fields["job"] = call.job_id
     if span is not None:
         fields.update(trace_id=span.trace_id, span_id=span.span_id)
     return {key: value for key, value in fields.items() if value}

@@ -7,4 +7,7 @@ GATHER: Final = "snakepit-gather"
 GATHER_CAPABILITY: Final = "gathers_streams"
 PATIENT: Final = "snakepit-patient"
 """The call may wait for a worker until its deadline."""
-KEYS: Final = frozenset((GATHER, PATIENT))
+JOB: Final = "snakepit-job"
+"""The id of the stored job. It counts only in a call whose id begins with ATTEMPT."""
+ATTEMPT: Final = "(job)/"
+KEYS: Final = frozenset((GATHER, PATIENT, JOB))

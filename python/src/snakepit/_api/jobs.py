@@ -6,12 +6,13 @@ import contextlib
 import datetime as dt
 import numbers
 import os
-from collections.abc import AsyncIterable, Iterator, Mapping
-from typing import Any, Final, Literal, TypedDict
+from collections.abc import AsyncIterable, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any, Final, Literal, Protocol, TypedDict
 
 import msgspec
 
-from snakepit import errors
+from snakepit import _values, errors
 from snakepit._values import arguments as _arguments
 
 TOOL: Final = "snakepit.jobs"
@@ -23,6 +24,23 @@ PRIORITIES: Final = {"low": -1, "normal": 0, "high": 1}
 _MAX_SECONDS: Final = 100 * 365 * 24 * 3600
 
 State = Literal["queued", "running", "done", "failed", "cancelled"]
+
+
+class _HasId(Protocol):
+    id: str
+
+
+@dataclass(frozen=True, slots=True)
+class NeededJob:
+    """A job that the running job needs."""
+
+    id: str
+    state: State
+    """``done``; with ``any_end`` also ``failed`` or ``cancelled``."""
+    result: Any
+    """None unless it's done."""
+    error: errors.Error | None
+    """The reason and the message of its failure."""
 
 
 class JobOptions(TypedDict, total=False):
@@ -46,6 +64,10 @@ class JobOptions(TypedDict, total=False):
     """How often an idempotent job is tried; the default is 5. Any other job has one attempt."""
     timeout: float | dt.timedelta | None
     """Bounds each attempt; the default is the knob ``stream_timeout``."""
+    needs: Iterable[str | _HasId] | None
+    """The job is due when these jobs are done: up to 10,000, as ``submit`` has returned them."""
+    any_end: bool
+    """It's due when they have ended in any way."""
     session: str | None
     """None for no session. This and the following options are those of ``Client.using``."""
     pool: str
@@ -80,6 +102,8 @@ class Submission(msgspec.Struct, omit_defaults=True):
     attempts: int = 0
     timeout_us: int = 0
     replace: bool = False
+    needs: list[str] = []
+    any_end: bool = False
     nonce: str = ""
 
 
@@ -151,6 +175,29 @@ def unless_host_lost() -> Iterator[None]:
             raise
 
 
+def read_needed(
+    page: dict[str, Any], request: dict[str, str]
+) -> tuple[list[NeededJob], dict[str, str]]:
+    """Gives the jobs of a page, and the request for the next one, which is empty after the last."""
+    found = [
+        NeededJob(
+            job["id"],
+            job["state"],
+            _values.decode(job["result"]) if job.get("result") else None,
+            error_of(job.get("error")),
+        )
+        for job in page.get("jobs") or []
+    ]
+    return found, (request | {"after": page["next"]}) if page.get("next") else {}
+
+
+def error_of(failure: dict[str, str] | None) -> errors.Error | None:
+    if not failure:
+        return None
+    kind, _ = errors.REASONS.get(failure["reason"], (errors.Error, ""))
+    return kind(failure["message"], reason=failure["reason"])
+
+
 def time_of(microseconds: int) -> dt.datetime | None:
     return EPOCH + microseconds * MICROSECOND if microseconds else None
 
@@ -188,16 +235,21 @@ def _convert_values(given: dict[str, Any]) -> None:
     given["priority"] = PRIORITIES[given.get("priority", "normal")]
     for name in given.keys() & {"after", "every", "timeout"}:
         given[f"{name}_us"] = microseconds_of(name, given.pop(name))
+    if isinstance(given.get("needs"), str):
+        raise TypeError("needs is a list of jobs or of their ids, not one string")
+    given["needs"] = [checked_id(getattr(job, "id", job)) for job in given.get("needs", ())]
     if "at" in given:
-        given["at_us"] = _since_epoch(given.pop("at"))
+        given["at_us"] = since_epoch("at", given.pop("at"))
 
 
-def _since_epoch(at: object) -> int:
+def since_epoch(name: str, at: object) -> int:
+    """Converts the time that an option has."""
     if not isinstance(at, dt.datetime):
-        msg = f"at is a datetime with a time zone, not {type(at).__name__}"
+        msg = f"{name} is a datetime with a time zone, not {type(at).__name__}"
         raise TypeError(msg)
     if at.utcoffset() is None:
-        raise ValueError("at has no time zone: give it a tzinfo, or call its astimezone()")
+        msg = f"{name} has no time zone: give it a tzinfo, or call its astimezone()"
+        raise ValueError(msg)
     return max((at - EPOCH) // MICROSECOND, 1)  # zero would be no time
 
 

@@ -60,7 +60,7 @@ class Definition:
     """The function below all decorators."""
     is_described: bool = False
     """The description is the decorator's argument, not the docstring."""
-    annotations: tuple[tuple[str, str | bool], ...] = ()
+    annotations: tuple[tuple[str, str | float], ...] = ()
     """The members of the keyword ``x-snakepit`` in the tool's input schema."""
 
     @property
@@ -96,6 +96,9 @@ def tool(
     destructive: bool | None = None,
     open_world: bool | None = None,
     task: bool = False,
+    cron: str | None = None,
+    zone: str | None = None,
+    every: float | str | None = None,
 ) -> Callable[[F], F]: ...
 
 
@@ -119,6 +122,9 @@ def tool(
     destructive: bool | None = None,
     open_world: bool | None = None,
     task: bool = False,
+    cron: str | None = None,
+    zone: str | None = None,
+    every: float | str | None = None,
 ) -> F | Callable[[F], F]:
     """Makes a function or a method a tool, and returns it unchanged.
 
@@ -166,6 +172,10 @@ def tool(
         open_world: whether it reaches outside systems, such as the web; a hint for MCP clients.
         task: it takes long, so MCP clients may start it as a task and fetch its result later.
             Over MCP its deadline is the knob ``stream_timeout``.
+        cron: a line such as ``0 3 * * *``, by which a host runs it as a job without arguments, for
+            as long as the running code declares that. It runs once in a cluster.
+        zone: the time zone of ``cron``, such as ``Europe/Berlin``; the default is UTC.
+        every: an interval in place of ``cron``: seconds from 1 on, or a text like ``5m``.
 
     Raises:
         DefinitionError: (a TypeError) the function can't be a tool; the message says why.
@@ -191,7 +201,8 @@ def tool(
                 destructive=destructive,
                 open_world=open_world,
                 task=task or None,
-            ),
+            )
+            + _schedule(definition, cron, zone, every),
         )
         _set_mark(function, definition)
         _remember(function, definition)
@@ -333,6 +344,24 @@ def _count(tool: Definition, option: str, value: object, most: int) -> int:
         msg = f"tool {tool.name!r}: {option} is a number up to {most}, not {value!r}"
         raise DefinitionError(msg)
     return value
+
+
+def _schedule(
+    tool: Definition, cron: object, zone: object, every: float | str | None
+) -> tuple[tuple[str, str | float], ...]:
+    """Gives the annotations of a schedule. The host reads its cron line and its zone."""
+    if cron is None and zone is None:
+        if every is None:
+            return ()
+        if (seconds := _seconds(tool, "every", every)) >= 1:
+            return (("every", seconds),)
+    elif every is None and isinstance(cron, str) and cron.strip() and isinstance(zone, str | None):
+        return ("cron", cron), ("zone", zone or "")
+    msg = (
+        f"tool {tool.name!r}: a schedule is a text in cron, with or without a zone, or an interval "
+        "of at least a second in every"
+    )
+    raise DefinitionError(msg)
 
 
 def _seconds(tool: Definition, option: str, value: float | str) -> float:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
-from snakepit._api import mcpclient
+from snakepit._api import hostmetadata, mcpclient
 from snakepit._api.caller import Caller, caller_of
 from snakepit._api.context import Context, Port
 from snakepit._telemetry import baggage, spans
@@ -59,9 +59,8 @@ class BatchContext(Context):
 def _has(request: Request, name: str) -> bool:
     if name == "session":
         return bool(request.session)
-    return any(
-        key not in (*spans.METADATA_KEYS, baggage.KEY, mcpclient.KEY) for key in request.metadata
-    )
+    own = (*spans.METADATA_KEYS, baggage.KEY, mcpclient.KEY, *hostmetadata.KEYS)
+    return any(key not in own for key in request.metadata)
 
 
 def _report(tool: str, name: str) -> None:

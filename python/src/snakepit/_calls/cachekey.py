@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from snakepit._api import mcpclient
+from snakepit._api import hostmetadata, mcpclient
 from snakepit._telemetry import baggage, spans
 from snakepit._values.codec import JSON
 
@@ -43,10 +43,12 @@ class CacheKeys:
         self._always = arguments, codec, form, strict, knobs.aliases, knobs.check, knobs.whole
         # The host gives a new epoch to a session that is opened under the id of one that has ended.
         self._session = request.session, request.epoch, request.away
-        # The trace context and the way to an MCP client differ from call to call.
+        # The trace context, the way to an MCP client and a job's id differ from call to call.
         entries = request.metadata.items()
         self._metadata = sorted(
-            e for e in entries if e[0] not in (*spans.METADATA_KEYS, mcpclient.KEY)
+            e
+            for e in entries
+            if e[0] not in (*spans.METADATA_KEYS, mcpclient.KEY, hostmetadata.JOB)
         )
         self._identity = request.identity
         # Nothing notices when a tool reads its baggage through OpenTelemetry.

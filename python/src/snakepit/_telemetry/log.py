@@ -176,10 +176,10 @@ class _ListenedLogger(_CallLogger):
 
 
 def for_call(
-    tool: str, call: str, session: str, listener: Listener | None = None
+    tool: str, call: str, session: str, listener: Listener | None = None, job: str = ""
 ) -> logging.LoggerAdapter[logging.Logger]:
     """Makes a logger for one call."""
-    fields = {"tool": tool, "call": call, "session": session}
+    fields = {"tool": tool, "call": call, "session": session, "job": job}
     extra = {"snakepit": {k: v for k, v in fields.items() if v}}
     if listener is None:
         return _CallLogger(logging.getLogger("snakepit.tool"), extra)

@@ -8,6 +8,7 @@ import time
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from snakepit._api import hostmetadata
 from snakepit._telemetry.recorder import recorder, text
 
 if TYPE_CHECKING:
@@ -30,6 +31,8 @@ class TraceContext(NamedTuple):
     state: str
     exported: bool
     """The host exports the spans under it."""
+    job: str = ""
+    """The id of the stored job that the call runs."""
 
     @classmethod
     def of(cls, metadata: Mapping[str, str]) -> TraceContext | None:
@@ -38,7 +41,9 @@ class TraceContext(NamedTuple):
         if found is None:
             return None
         state, exported = metadata.get("tracestate", ""), "snakepit-spans" in metadata
-        return cls(found[1], found[2], found[3], state, exported)
+        return cls(
+            found[1], found[2], found[3], state, exported, metadata.get(hostmetadata.JOB, "")
+        )
 
     def metadata(self) -> dict[str, str]:
         """Gives the metadata of a call under this span."""
@@ -63,7 +68,7 @@ class RecordedSpan:
         self.start = time.time_ns()
         self.ended = False
         self._parent = parent.span_id
-        self._attributes: dict[str, object] = {}
+        self._attributes: dict[str, object] = {"snakepit.job": parent.job} if parent.job else {}
 
     def set_attribute(self, key: str, value: object) -> None:
         """Keeps booleans, numbers and lists as they are, and anything else as text."""

@@ -185,9 +185,15 @@ def _check_fit(d: Definition, s: Signature, options: frozenset[str], *, in_sessi
 
 def _with_annotations(s: Signature, d: Definition) -> Signature:
     """Puts the annotations into the input schema, which hosts of all versions pass on."""
-    if not d.annotations:
+    hints: dict[str, object] = dict(d.annotations)
+    if s.required and hints.keys() & {"cron", "every"}:
+        msg = f"tool {d.name!r}: a schedule passes no arguments; give {s.required[0]!r} a default"
+        raise DefinitionError(msg)
+    if s.synonyms:
+        hints["synonyms"] = s.synonyms
+    if not hints:
         return s
-    schema = json.loads(s.input_schema) | {"x-snakepit": dict(d.annotations)}
+    schema = json.loads(s.input_schema) | {"x-snakepit": hints}
     in_path = uritemplate.names_in_path(str(dict(d.annotations).get("uri", "")))
     return replace(s, input_schema=json.dumps(schema), in_path=in_path)
 

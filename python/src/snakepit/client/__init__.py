@@ -4,11 +4,11 @@
 [the result of a cell](#the-result-of-a-cell).
 """
 
-from snakepit._api.jobs import JobOptions
+from snakepit._api.jobs import JobOptions, NeededJob
 from snakepit.client._awaiting import AsyncClient, AsyncStream
 from snakepit.client._blocking import Client, Stream
 from snakepit.client._interpreter import AsyncInterpreter, CellResult, Interpreter
-from snakepit.client._jobs import AsyncJob, Job
+from snakepit.client._jobs import AsyncJob, Job, JobAttempt, JobFilter, JobRecord
 from snakepit.client._options import Options, Progress
 from snakepit.client._queries import OfferedTool
 
@@ -21,7 +21,11 @@ __all__ = [
     "Client",
     "Interpreter",
     "Job",
+    "JobAttempt",
+    "JobFilter",
     "JobOptions",
+    "JobRecord",
+    "NeededJob",
     "OfferedTool",
     "Options",
     "Progress",

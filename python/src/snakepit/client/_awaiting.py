@@ -14,7 +14,7 @@ from snakepit.client._waiting import OnLoop
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Mapping
 
-    from snakepit._api.jobs import JobOptions, State
+    from snakepit._api.jobs import JobOptions
     from snakepit.client._queries import OfferedTool
 
 
@@ -71,14 +71,20 @@ class AsyncClient(Configured):
         """Gives the stored job with this id, or raises NotFoundError."""
         return AsyncJob(self._settings, await _jobs.find(self._settings, job_id))
 
-    async def jobs(
-        self, *, state: State | None = None, session: str | None = None, caller: str | None = None
-    ) -> AsyncIterator[AsyncJob]:
+    async def jobs(self, **filters: Unpack[_jobs.JobFilter]) -> AsyncIterator[AsyncJob]:
         """Does what Client.jobs does, for ``async for``."""
-        pages = _jobs.Pages(self._settings, state, session, caller)
+        pages = _jobs.Pages(self._settings, filters)
         while pages.has_more:
             for described in await pages.next():
                 yield AsyncJob(self._settings, described)
+
+    async def cancel_jobs(self, **filters: Unpack[_jobs.JobFilter]) -> int:
+        """Does what Client.cancel_jobs does."""
+        return await _jobs.change_all(self._settings, "cancel_all", filters)
+
+    async def retry_jobs(self, **filters: Unpack[_jobs.JobFilter]) -> int:
+        """Does what Client.retry_jobs does."""
+        return await _jobs.change_all(self._settings, "retry_all", filters)
 
     async def tools(self) -> list[OfferedTool]:
         """Lists the tools that this client may call."""

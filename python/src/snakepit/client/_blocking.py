@@ -14,7 +14,7 @@ from snakepit.client._waiting import Blocking, finish
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from snakepit._api.jobs import JobOptions, State
+    from snakepit._api.jobs import JobOptions
     from snakepit.client._queries import OfferedTool
 
 
@@ -95,18 +95,24 @@ class Client(Configured):
         """Gives the stored job with this id, or raises NotFoundError."""
         return Job(self._settings, finish(_jobs.find(self._settings, job_id)))
 
-    def jobs(
-        self, *, state: State | None = None, session: str | None = None, caller: str | None = None
-    ) -> Iterator[Job]:
+    def jobs(self, **filters: Unpack[_jobs.JobFilter]) -> Iterator[Job]:
         """Lists stored jobs: running ones, queued ones by their due times, and then ended ones.
 
-        ``session`` defaults to the client's, and only an operator sees other callers' jobs. The
-        list is read page by page, so a job that changes meanwhile can be missed or come twice.
+        With a ``prefix`` they come in the order of their ids. The list is read page by page, so a
+        job that changes meanwhile can be missed or come twice.
         """
-        pages = _jobs.Pages(self._settings, state, session, caller)
+        pages = _jobs.Pages(self._settings, filters)
         while pages.has_more:
             for described in finish(pages.next()):
                 yield Job(self._settings, described)
+
+    def cancel_jobs(self, **filters: Unpack[_jobs.JobFilter]) -> int:
+        """Cancels the unfinished jobs that fit a filter, which can't be empty, and counts them."""
+        return finish(_jobs.change_all(self._settings, "cancel_all", filters))
+
+    def retry_jobs(self, **filters: Unpack[_jobs.JobFilter]) -> int:
+        """As cancel_jobs, but runs the failed jobs again, or with that state the cancelled ones."""
+        return finish(_jobs.change_all(self._settings, "retry_all", filters))
 
     def tools(self) -> list[OfferedTool]:
         """Lists the tools that this client may call."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final, TypedDict, cast
 
 from typing_extensions import override
 
@@ -23,6 +23,52 @@ if TYPE_CHECKING:
 _INHERITED: Final = (jobs.JobOptions.__optional_keys__ & Options.__optional_keys__) - {"timeout"}
 
 
+class JobFilter(TypedDict, total=False):
+    """The keywords that select jobs. Only an operator sees the jobs of other callers."""
+
+    state: jobs.State | None
+    session: str | None
+    """The default is the client's."""
+    caller: str | None
+    """The token or JWT subject that has submitted them."""
+    tool: str | None
+    prefix: str | None
+    """The start of their ids."""
+    since: dt.datetime | None
+    """They have ended, or else are due, from this time on. It needs a time zone."""
+    until: dt.datetime | None
+    """As ``since``, before this time."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class JobAttempt:
+    """One run of a job's tool."""
+
+    began: dt.datetime
+    """When a node took the job."""
+    ended: dt.datetime
+    node: str
+    worker: str
+    error: errors.Error | None
+    """The reason and the message of its failure."""
+    traceback: str
+    """Its end. A token with the role ``call`` doesn't get it."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class JobRecord:
+    """What a job was asked, and how it went."""
+
+    arguments: dict[str, Any] | None
+    """None for a token with the role ``call``, if a tool has submitted the job."""
+    result: Any
+    """None if it has none, or if the reader may not have it."""
+    attempts: list[JobAttempt]
+    """The last 100 that have ended, the oldest first."""
+    needs: list[str]
+    """The ids of the jobs that it needs, as far as they are still stored."""
+
+
 async def submit(
     settings: Settings, tool: str, arguments: Mapping[str, object] | None, options: jobs.JobOptions
 ) -> dict[str, Any]:
@@ -40,17 +86,34 @@ async def find(settings: Settings, job_id: str) -> dict[str, Any]:
     return await _ask(settings, {"op": "get", "id": jobs.checked_id(job_id)})
 
 
+async def change_all(settings: Settings, op: str, filters: JobFilter) -> int:
+    """Cancels or retries the jobs that fit a filter, and counts them."""
+    for name, value in filters.items():
+        if not value:  # it would widen the filter
+            msg = f"the filter {name} can't be {value!r}; leave it out to mean any"
+            raise ValueError(msg)
+    answer = await _ask(settings, _filtered(settings, op, filters), may_repeat=False)
+    return int(answer["jobs"])
+
+
+def _filtered(settings: Settings, op: str, filters: JobFilter) -> dict[str, object]:
+    for name in filters.keys() - JobFilter.__optional_keys__:
+        msg = f"jobs have no filter {name!r}"
+        raise TypeError(msg)
+    request: dict[str, object] = {"op": op, "session": settings.invocation.session}
+    request |= {name: value for name, value in filters.items() if value is not None}
+    for name in request.keys() & {"since", "until"}:
+        request[f"{name}_us"] = jobs.since_epoch(name, request.pop(name))
+    return request
+
+
 class Pages:
     """Reads the list of jobs."""
 
-    def __init__(
-        self, settings: Settings, state: str | None, session: str | None, caller: str | None
-    ) -> None:
-        session = settings.invocation.session if session is None else session
-        filters = {"state": state, "session": session, "caller": caller}
+    def __init__(self, settings: Settings, filters: JobFilter) -> None:
         self.has_more = True
         self._settings = settings
-        self._request = {"op": "list"} | {name: text for name, text in filters.items() if text}
+        self._request = _filtered(settings, "list", filters)
 
     async def next(self) -> list[dict[str, Any]]:
         page = await _ask(self._settings, self._request)
@@ -81,10 +144,16 @@ class StoredJob:
     every: dt.timedelta | None
     cron: str
     zone: str
+    run_of: str
+    """The repeating job of which it's a run that has ended; may be empty."""
+    needs: int
+    """How many jobs it needs."""
+    blocked_by: str
+    """One of them, which has failed or was cancelled; may be empty."""
     stopping: bool
     """The job is cancelled, and its tool hasn't stopped yet."""
     progress: Progress | None
-    """The latest report of a running job."""
+    """The latest report of a running job, or how many of the jobs that it needs have ended."""
     error: errors.Error | None
     """The reason and message of the latest failure or refusal. ``result`` raises all of it."""
 
@@ -108,13 +177,27 @@ class StoredJob:
         self.attempt, self.attempts = job.get("attempt", 0), job.get("attempts", 0)
         self.every = jobs.duration_of(job.get("every_us", 0))
         self.cron, self.zone = job.get("cron", ""), job.get("zone", "")
+        self.run_of, self.needs = job.get("run_of", ""), job.get("needs", 0)
+        self.blocked_by = job.get("blocked_by", "")
         self.stopping = job.get("stopping", False)
         self.progress = _progress(job["progress"]) if job.get("progress") else None
-        self.error = _error(job["error"]) if job.get("error") else None
+        self.error = jobs.error_of(job.get("error"))
 
-    async def _do(self, op: str) -> None:
-        request = {"op": op, "id": self.id}
+    async def _do(self, op: str, *, with_needs: bool = False) -> None:
+        request: dict[str, object] = {"op": op, "id": self.id}
+        if with_needs:
+            request["with_needs"] = True
         self._update(await _ask(self._settings, request, may_repeat=op != "retry"))
+
+    async def _record(self) -> JobRecord:
+        record = await _ask(self._settings, {"op": "record", "id": self.id})
+        self._update(record["job"])
+        return JobRecord(
+            arguments=Decoder(None).decode(record.get("args", b"")),
+            result=Decoder(None).decode(record.get("result", b"")),
+            attempts=[_attempt(attempt) for attempt in record["attempts"]],
+            needs=record.get("needs", []),
+        )
 
     async def _result(self, wait: float | dt.timedelta | None) -> Any:
         seconds = None if wait is None else jobs.microseconds_of("timeout", wait) / 1e6
@@ -133,7 +216,7 @@ class StoredJob:
 class Job(StoredJob):
     """A stored job, as the host last described it. ``refresh``, ``cancel`` and ``retry`` update it.
 
-    Its methods raise NotFoundError once the host has forgotten the job, ``job_ttl`` after its end.
+    Its methods raise NotFoundError once the host has forgotten the job.
     """
 
     def result(self, timeout: float | dt.timedelta | None = None) -> Any:
@@ -152,12 +235,16 @@ class Job(StoredJob):
         """Asks the host for the job's state."""
         finish(self._do("get"))
 
-    def cancel(self) -> None:
+    def record(self) -> JobRecord:
+        """Gives the job's arguments, result and attempts, and updates the job."""
+        return finish(self._record())
+
+    def cancel(self, *, with_needs: bool = False) -> None:
         """Ends the job and its repetitions, without waiting for a running tool to stop.
 
-        A job that has ended stays as it is.
+        A job that has ended stays as it is. ``with_needs`` also cancels the jobs that it needs.
         """
-        finish(self._do("cancel"))
+        finish(self._do("cancel", with_needs=with_needs))
 
     def retry(self) -> None:
         """Runs a failed or cancelled job again. Any other job raises ConflictError."""
@@ -175,9 +262,13 @@ class AsyncJob(StoredJob):
         """Does what Job.refresh does."""
         await self._do("get")
 
-    async def cancel(self) -> None:
+    async def record(self) -> JobRecord:
+        """Does what Job.record does."""
+        return await self._record()
+
+    async def cancel(self, *, with_needs: bool = False) -> None:
         """Does what Job.cancel does."""
-        await self._do("cancel")
+        await self._do("cancel", with_needs=with_needs)
 
     async def retry(self) -> None:
         """Does what Job.retry does."""
@@ -204,6 +295,12 @@ def _progress(report: dict[str, Any]) -> Progress:
     return Progress(report["done"], report.get("total", 0.0), report.get("message", ""))
 
 
-def _error(failure: dict[str, str]) -> errors.Error:
-    kind, _ = errors.REASONS.get(failure["reason"], (errors.Error, ""))
-    return kind(failure["message"], reason=failure["reason"])
+def _attempt(attempt: dict[str, Any]) -> JobAttempt:
+    return JobAttempt(
+        began=jobs.time_of(attempt["began_us"]) or jobs.EPOCH,
+        ended=jobs.time_of(attempt["ended_us"]) or jobs.EPOCH,
+        node=attempt.get("node", ""),
+        worker=attempt.get("worker", ""),
+        error=jobs.error_of(attempt.get("error")),
+        traceback=attempt.get("traceback", ""),
+    )

@@ -53,7 +53,8 @@ def snakepit_serve(pytestconfig: pytest.Config) -> Iterator[Serve]:
         def serve(adapter: str | Path, /, **knobs: object) -> RealHost:
             knobs = {"python": sys.executable, "pool_size": 1, "orphan_grace": 0} | knobs
             flags = (f"--set={name}={_text(value)}" for name, value in knobs.items())
-            command = str(Path(program).absolute()), "serve", str(adapter), *flags
+            arguments = "serve", str(adapter), "--skip-schedules", *flags
+            command = str(Path(program).absolute()), *arguments
             if command not in hosts:
                 hosts[command] = running.enter_context(serving(command, pytestconfig.rootpath))
             return hosts[command]

@@ -40,7 +40,7 @@ import msgspec
 from typing_extensions import override
 
 from snakepit import _adapter, _target, _values, errors
-from snakepit._api import editions, jobs
+from snakepit._api import editions, hostmetadata, jobs
 from snakepit._api.adapter import Adapter
 from snakepit._api.caller import Caller
 from snakepit._api.tool import RESERVED
@@ -57,7 +57,7 @@ from snakepit._tools import hooks
 from snakepit._tools.results.result import knobs_of
 from snakepit._tools.toolloop import ToolLoop
 from snakepit.testing import _memoryhost
-from snakepit.testing._memoryjobs import JobStore, SubmittedJob
+from snakepit.testing._memoryjobs import JobRecord, JobStore, SubmittedJob
 from snakepit.testing._memorystate import SessionRecord
 
 if TYPE_CHECKING:
@@ -454,19 +454,26 @@ class Harness:
     def run_job(self, job_id: str) -> Any:
         """Runs a queued job now, once, in its session and as its caller, and gives its result.
 
-        A repeating job is queued again afterwards.
+        A repeating job is queued again afterwards. So is an idempotent job that has failed, where a
+        host would try it again.
 
         Raises:
-            ConflictError: the job isn't queued.
+            ConflictError: the job isn't queued, or waits for a job that it needs.
             Error: as for call.
         """
-        with self._job_store.running(job_id) as record:
-            job = record.submission
-            self._prepare_session(job.session)
-            request = self._request(job.tool, {}, job.session)
-            request.payload, request.metadata = job.args, job.metadata
-            request.identity = record.identity
-            return self._open(request, ()).result()
+        tools = self._toolbox.tools
+        return self._job_store.run(
+            job_id, self._attempt, lambda name: name in tools and tools[name].idempotent
+        )
+
+    def _attempt(self, record: JobRecord) -> Any:
+        job = record.submission
+        self._prepare_session(job.session)
+        request = self._request(job.tool, {}, job.session)
+        request.id = hostmetadata.ATTEMPT + request.id
+        request.payload, request.identity = job.args, record.identity
+        request.metadata = job.metadata | {hostmetadata.JOB: record.job.id}
+        return self._open(request, ()).result()
 
     def _begin(self, tool: str, arguments: dict[str, object], *, stream: bool) -> RunningCall:
         found = self._toolbox.tools.get(tool)
@@ -509,7 +516,8 @@ class Harness:
             link.state = _session_tools(record, request.epoch, is_sync=self._is_sync)
             if not request.tool.startswith(RESERVED):
                 link.on_run = functools.partial(self._end_call, record, self._dispatcher)
-        link.state[jobs.TOOL] = functools.partial(self._job_store.serve, request.session)
+        running = request.metadata.get(hostmetadata.JOB, "")
+        link.state[jobs.TOOL] = functools.partial(self._job_store.serve, request.session, running)
         call = self._dispatcher.open(request, link)
         return RunningCall(link, call, self._dispatcher)
 

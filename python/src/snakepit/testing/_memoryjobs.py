@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import contextlib
 import threading
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
@@ -14,7 +13,11 @@ from snakepit._api import jobs
 
 if TYPE_CHECKING:
     import datetime as dt
-    from collections.abc import Iterator
+    from collections.abc import Callable
+
+_DEFAULT_ATTEMPTS: Final = 5
+# Their advice is to correct the call, so another attempt would fail too.
+_FINAL: Final = (errors.InvalidError, errors.NotFoundError, errors.ExistsError, errors.DeniedError)
 
 
 @dataclass(slots=True)
@@ -38,6 +41,12 @@ class SubmittedJob:
     metadata: dict[str, str]
     state: jobs.State = "queued"
     """``queued``, ``running``, ``done``, ``failed`` or ``cancelled``."""
+    needs: list[str] = field(default_factory=list[str])
+    attempt: int = 0
+    """How many attempts of this repetition have ended."""
+    result: Any = None
+    """Of its latest attempt, as is ``error``."""
+    error: errors.Error | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +56,7 @@ class JobRecord:
     job: SubmittedJob
     submission: jobs.Submission
     identity: str
+    needs: list[SubmittedJob]
 
 
 @dataclass(slots=True)
@@ -56,8 +66,8 @@ class JobStore:
     records: dict[str, JobRecord] = field(default_factory=dict[str, JobRecord])
     lock: threading.Lock = field(default_factory=threading.Lock)
 
-    def serve(self, session: str, /, **request: Any) -> dict[str, str]:
-        """Answers a tool of a session as the host's tool snakepit.jobs does."""
+    def serve(self, session: str, running: str, /, **request: Any) -> dict[str, Any]:
+        """Answers a tool as the host's tool snakepit.jobs does. running is its own job's id."""
         job_id = f"{session}/{request['id']}" if session else request["id"]
         with self.lock:
             if request["op"] == "submit":
@@ -65,25 +75,46 @@ class JobStore:
                 self._submit(job_id, submission, request["identity"])
             elif request["op"] == "cancel":
                 _cancel(self._find(job_id).job)
+            elif request["op"] == "needed":
+                needs = self._find(running).needs if running else []
+                return {"jobs": [_outcome(job) for job in needs]}
         return {"id": job_id}
 
-    @contextlib.contextmanager
-    def running(self, job_id: str) -> Iterator[JobRecord]:
-        """Gives a queued job, and notes how its run has ended."""
+    def run(
+        self, job_id: str, attempt: Callable[[JobRecord], Any], is_idempotent: Callable[[str], bool]
+    ) -> Any:
+        """Makes one attempt of a queued job, and notes how it has ended."""
         with self.lock:
             record = self._find(job_id)
             job = record.job
             if job.state != "queued":
                 text = f"the job {job_id!r} is {job.state}, and only a queued job can run"
                 raise errors.ConflictError(text)
-            job.state = "running"
+            self._check_needs(record)
+            job.state, job.result, job.error = "running", None, None
         end: jobs.State = "failed"
         try:
-            yield record
-            end = "done"
+            job.result, end = attempt(record), "done"
+        except errors.Error as e:
+            job.error = e
+            may_retry = (job.idempotent or is_idempotent(job.tool)) and not isinstance(e, _FINAL)
+            if may_retry and job.attempt + 1 < (job.attempts or _DEFAULT_ATTEMPTS):
+                end = "queued"
+            raise
         finally:
-            if job.state == "running":  # its own tool may have cancelled it
-                job.state = "queued" if job.every or job.cron else end
+            _end_attempt(job, end)
+        return job.result
+
+    def _check_needs(self, record: JobRecord) -> None:
+        enough = ("done", "failed", "cancelled") if record.submission.any_end else ("done",)
+        for needed in record.needs:
+            if needed.state in enough:
+                continue
+            state: str = needed.state
+            if self.records[needed.id].job is not needed:
+                record.job.state, state = "failed", "replaced"
+            text = f"the job {record.job.id!r} needs {needed.id!r}, which is {state}"
+            raise errors.ConflictError(text)
 
     def end_session(self, session: str) -> None:
         with self.lock:
@@ -104,8 +135,28 @@ class JobStore:
                 text = f"the job {job_id!r} has another call or repetition"
                 raise errors.ConflictError(text, hint="pass replace=True, or use another id")
             return
+        needed = {self._find(name).job.id for name in submission.needs}
+        needs = [r.job for name, r in self.records.items() if name in needed] if needed else []
+        job = _described(job_id, submission)
+        if needs and (job_id in needed or any(j.every or j.cron for j in (job, *needs))):
+            text = "a job that repeats neither needs nor is needed, and no job needs its own id"
+            raise errors.InvalidArgumentsError(text)
         self.records.pop(job_id, None)
-        self.records[job_id] = JobRecord(_described(job_id, submission), submission, identity)
+        self.records[job_id] = JobRecord(job, submission, identity, needs)
+
+
+def _end_attempt(job: SubmittedJob, end: jobs.State) -> None:
+    job.attempt += 1
+    if job.state != "running":  # its own tool has cancelled it
+        return
+    job.state = end
+    if end != "queued" and (job.every or job.cron):
+        job.state, job.attempt = "queued", 0
+
+
+def _outcome(job: SubmittedJob) -> dict[str, Any]:
+    error = job.error and {"reason": job.error.reason, "message": job.error.message}
+    return {"id": job.id, "state": job.state, "result": _values.encode(job.result), "error": error}
 
 
 def _cancel(job: SubmittedJob) -> None:
@@ -114,7 +165,7 @@ def _cancel(job: SubmittedJob) -> None:
 
 
 def _is_repeat(one: jobs.Submission, other: jobs.Submission) -> bool:
-    compared = ("tool", "pool", "session", "every_us", "cron", "zone")
+    compared = ("tool", "pool", "session", "every_us", "cron", "zone", "needs")
     if any(getattr(one, name) != getattr(other, name) for name in compared):
         return False
     decode = msgspec.msgpack.decode  # the order of keys doesn't count, and arrays stay bytes
@@ -137,4 +188,5 @@ def _described(job_id: str, submission: jobs.Submission) -> SubmittedJob:
         timeout=jobs.duration_of(submission.timeout_us),
         idempotent=submission.idempotent,
         metadata=submission.metadata,
+        needs=submission.needs,
     )

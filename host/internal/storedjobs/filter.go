@@ -1,0 +1,65 @@
+package storedjobs
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const (
+	defaultPage = 100
+	maxPage     = 1000
+)
+
+// filterOf narrows a request's filter to the jobs that its caller may see. The store is nil if no job can fit.
+func (l *Layer) filterOf(ctx context.Context, r request) (jobstore.Store, jobstore.Filter, error) {
+	filter := jobstore.Filter{State: r.State, Owner: r.owner, Session: r.session(r.Session), Tool: r.Tool, Since: r.Since, Until: r.Until}
+	if err := r.CheckFilter(); err != nil {
+		return nil, filter, err
+	}
+	store, err := l.existing(ctx)
+	if asksForOthers := r.Caller != "" && r.Caller != r.owner; store == nil || (asksForOthers && !r.isOperator()) {
+		return nil, filter, err
+	}
+	if r.isOperator() {
+		filter.Owner = l.ownerNamed(ctx, store, r.Caller)
+	}
+	if r.Prefix != "" {
+		filter.Prefix = r.id(r.Prefix)
+	}
+	return store, filter, nil
+}
+
+func (l *Layer) list(ctx context.Context, r request) (jobwire.Page, error) {
+	store, filter, err := l.filterOf(ctx, r)
+	if store == nil {
+		return jobwire.Page{Jobs: []jobwire.Job{}}, err
+	}
+	page, err := store.List(ctx, filter, r.After, min(cmp.Or(max(r.Limit, 0), defaultPage), maxPage))
+	for i, job := range page.Jobs {
+		page.Jobs[i] = l.view(r.caller, job)
+	}
+	return page, err
+}
+
+// changeAll answers jobwire.CancelAll and jobwire.RetryAll.
+func (l *Layer) changeAll(ctx context.Context, r request) (any, error) {
+	var count jobwire.Count
+	store, filter, err := l.filterOf(ctx, r)
+	filter.Spares = func(job jobwire.Job) bool { return l.refuseDeclared(job.ID) != nil }
+	switch {
+	case store == nil:
+	case r.Op == jobwire.RetryAll:
+		filter.State = cmp.Or(filter.State, jobwire.Failed)
+		filter.Spares = func(job jobwire.Job) bool { return l.admitAgain(r.caller, job) != nil }
+		count.Jobs, err = store.RetryAll(ctx, filter)
+	case r.isOperator():
+		count.Jobs, err = store.CancelAll(ctx, filter, errdefs.New(errdefs.Cancelled, "an operator has cancelled the job"))
+	default:
+		count.Jobs, err = store.CancelAll(ctx, filter, errdefs.New(errdefs.Cancelled, "the job was cancelled"))
+	}
+	return count, err
+}

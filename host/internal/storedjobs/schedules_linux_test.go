@@ -1,0 +1,94 @@
+package storedjobs_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+const scheduled = "schedule:default:tick"
+
+// declare writes an adapter whose tool tick has some options and parameters.
+func (r *rig) declare(options, parameters string) {
+	r.t.Helper()
+	r.cfg.Adapter = filepath.Join(r.notes, "ticks.py")
+	code := "from snakepit import tool\n@tool(" + options + ")\ndef tick(" + parameters + ") -> str:\n    return 'tock'\n"
+	r.must(os.WriteFile(r.cfg.Adapter, []byte(code), 0o600))
+}
+
+func (r *rig) awaitSchedule(what string, holds func(*snakepit.Job) bool) (job *snakepit.Job) {
+	r.t.Helper()
+	r.until(what, func() bool {
+		job, _ = snakepit.FindJob(r.t.Context(), r, scheduled)
+		return job != nil && holds(job)
+	})
+	return job
+}
+
+func TestDeclaredScheduleFollowsTheCode(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "pool_size=1")
+	r.declare(`every="1h"`, "")
+	first := r.start().awaitSchedule("it has run", func(j *snakepit.Job) bool { return time.Until(j.Due) > time.Minute })
+	r.wantText(first, "tock")
+	r.wantError(first.Cancel(t.Context()), errdefs.Conflict, "declares")
+	if n, err := snakepit.CancelJobs(t.Context(), r, snakepit.JobFilter{Tool: "tick"}); n != 0 || err != nil {
+		t.Errorf("%d are cancelled, %v", n, err)
+	}
+
+	r.must(r.Close())
+	r.declare(`every=3600, idempotent=True`, "")
+	if again := r.start().awaitSchedule("it's renewed", func(j *snakepit.Job) bool { return j.Attempts > 1 }); !again.Due.Equal(first.Due) {
+		t.Errorf("a restart has moved it from %s to %s", first.Due, again.Due)
+	}
+
+	r.declare(`every=3600`, "")
+	r.must(r.Reload(t.Context(), "", nil))
+	r.awaitSchedule("it has one attempt again", func(j *snakepit.Job) bool { return j.Attempts == 1 && j.Due.Equal(first.Due) })
+	r.declare(`cron="0 3 * * *", zone="Europe/Berlin"`, "")
+	r.must(r.Reload(t.Context(), "", nil))
+	r.awaitSchedule("it has changed", func(j *snakepit.Job) bool { return j.Zone == "Europe/Berlin" })
+	r.declare("", "")
+	r.must(r.Reload(t.Context(), "", nil))
+	r.awaitSchedule("it has gone", func(j *snakepit.Job) bool { return j.State == snakepit.JobCancelled })
+	if ids := r.ids(r); strings.Count(ids, scheduled+"@") != 1 {
+		t.Errorf("the jobs are %s", ids)
+	}
+}
+
+func TestHostWithoutAStoreSaysThatItCannotRunASchedule(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "pool_size=1")
+	r.declare(`cron="@daily"`, "")
+	r.cfg.Jobs = nil
+	r.start().until("the status says so", func() bool {
+		return slices.ContainsFunc(r.Warnings(), func(w string) bool { return strings.Contains(w, "tick") && strings.Contains(w, "no driver") })
+	})
+}
+
+func TestWrongNamesAreRefusedAtOnceAndAReloadNamesTheJobsThatNoLongerFit(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "pool_size=1")
+	r.declare("", "count: int")
+	later := snakepit.Plan{After: time.Hour}
+	_, err := snakepit.Submit(t.Context(), r.start(), "tick", args{"cuont": 1}, later)
+	r.wantError(err, errdefs.InvalidArguments, "did you mean count?")
+	_, err = snakepit.Submit(t.Context(), r, "tick", nil, later)
+	r.wantError(err, errdefs.InvalidArguments, `lacks the argument "count"`)
+	r.submit(r, "tick", args{"count": []int{1}}, later, snakepit.CallID("old"))
+
+	r.declare("", "total: int = 0")
+	var warned string
+	r.must(r.Reload(t.Context(), "", func(p host.ReloadProgress) { warned += p.Warning }))
+	if !strings.Contains(warned, `"old" of tick (the tool has no argument "count")`) {
+		t.Errorf("the reload says %q", warned)
+	}
+	r.submit(r, "tick", args{"count": []int{1}}, later, snakepit.CallID("old"))
+}

@@ -1,0 +1,241 @@
+//go:build unix
+
+package sqlstore_test
+
+import (
+	"strings"
+	"time"
+
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+func (r *rig) listed(filter jobstore.Filter) (ids []string) {
+	r.t.Helper()
+	for cursor := ""; ; {
+		page, err := r.List(r.t.Context(), filter, cursor, 2)
+		if err != nil {
+			r.t.Fatal(err)
+		}
+		for _, job := range page.Jobs {
+			ids = append(ids, job.ID)
+		}
+		if cursor = page.Next; cursor == "" {
+			return ids
+		}
+	}
+}
+
+func (r *rig) wantListed(filter jobstore.Filter, want string) {
+	r.t.Helper()
+	if got := strings.Join(r.listed(filter), " "); got != want {
+		r.t.Errorf("%+v gives %q, want %q", filter, got, want)
+	}
+}
+
+func (r *rig) record(id string) jobwire.Record {
+	r.t.Helper()
+	record, err := r.Read(r.t.Context(), id)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return record
+}
+
+func (r *rig) retry(id string) {
+	r.t.Helper()
+	if _, err := r.Retry(r.t.Context(), id); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func recordHasEachAttempt(r *rig) {
+	r.submit("a", jobwire.Submission{Idempotent: true})
+	busy := &errdefs.Error{Reason: errdefs.PythonException, Message: "busy", RetryAfter: time.Millisecond, Exception: &errdefs.Exception{Traceback: "line 8"}}
+	r.next("a").end <- jobstore.Outcome{Err: busy, Node: "n1", Worker: "w1"}
+	r.next("a").end <- jobstore.Outcome{Result: []byte("ok"), Worker: "w2"}
+	r.await("a", jobwire.Done)
+	got := r.record("a")
+	if len(got.Attempts) != 2 || string(got.Args) != "call of a" || string(got.Result) != "ok" {
+		r.t.Fatalf("%+v", got)
+	}
+	first, second := got.Attempts[0], got.Attempts[1]
+	if first.Error.Message != "busy" || first.Traceback != "line 8" || first.Node != "n1" || second.Worker != "w2" || second.Error != nil || second.Began < first.Ended {
+		r.t.Errorf("%+v", got.Attempts)
+	}
+	if isFinal, _ := r.failed.Load("a"); isFinal != false {
+		r.t.Errorf("the failed attempt was reported with %v", isFinal)
+	}
+}
+
+func failedRunIsRetriedBesideItsSchedule(r *rig) {
+	nightly := jobwire.Submission{Every: time.Hour.Microseconds(), Replace: true}
+	r.submit("nightly", nightly)
+	r.next("nightly").fail()
+	r.until("the run has failed", func() bool { return len(r.listed(jobstore.Filter{State: jobwire.Failed})) == 1 })
+	run, due := r.listed(jobstore.Filter{Prefix: "nightly@"})[0], r.await("nightly", jobwire.Queued).Due
+	if got := r.record(run); got.Job.RunOf != "nightly" || string(got.Args) != "call of nightly" || len(got.Attempts) != 1 {
+		r.t.Errorf("%+v", got)
+	}
+	r.retry(run)
+	r.next(run).succeed("late")
+	r.wantResult(run, "late")
+	if again := r.submit("nightly", nightly); again.Due != due {
+		r.t.Errorf("the schedule has moved from %d to %d", due, again.Due)
+	}
+	r.wantNoRun()
+}
+
+func failedJobOutlastsItsID(r *rig) {
+	r.reopen(func(cfg *jobstore.Config) { cfg.TTL = time.Millisecond })
+	r.submit("a", jobwire.Submission{})
+	r.next("a").fail()
+	r.await("a", jobwire.Failed)
+	r.until("its id is free", func() bool { return r.submit("a", jobwire.Submission{}).State != jobwire.Failed })
+	defer r.next("a").succeed("")
+	if failed := r.listed(jobstore.Filter{State: jobwire.Failed}); len(failed) != 1 || len(r.record(failed[0]).Attempts) != 1 {
+		r.t.Errorf("the failed jobs are %q", failed)
+	}
+}
+
+func oldRecordsGiveWayToNewJobs(r *rig) {
+	r.reopen(func(cfg *jobstore.Config) { cfg.TTL, cfg.MaxBytes = time.Millisecond, 100_000 })
+	for _, id := range []string{"a", "b", "c", "d"} {
+		large := newJob(id, jobwire.Submission{})
+		large.Call = make([]byte, 40_000)
+		r.until(id+" has room", func() bool {
+			_, err := r.Submit(r.t.Context(), large)
+			return err == nil
+		})
+		r.next(id).fail()
+		r.await(id, jobwire.Failed)
+	}
+	_, err := r.Get(r.t.Context(), "a")
+	r.wantReason(err, errdefs.CallNotFound)
+}
+
+func filtersFindAndChangeJobs(r *rig) {
+	for _, id := range []string{"m1-b", "m1-a", "m1-C", "m2-a"} {
+		r.submit(id, jobwire.Submission{Tool: "embed"})
+		r.next(id).fail()
+		r.await(id, jobwire.Failed)
+	}
+	later := r.submit("m1-z", jobwire.Submission{After: time.Hour.Microseconds()})
+	r.wantListed(jobstore.Filter{Prefix: "m1-"}, "m1-C m1-a m1-b m1-z")
+	r.wantListed(jobstore.Filter{Prefix: "m%"}, "")
+	r.wantListed(jobstore.Filter{Tool: "embed"}, "m2-a m1-C m1-a m1-b")
+	r.wantListed(jobstore.Filter{Since: later.Due}, "m1-z")
+	r.wantListed(jobstore.Filter{Prefix: "m1", Until: later.Due}, "m1-C m1-a m1-b")
+	r.room.Store(0)
+	if n, err := r.RetryAll(r.t.Context(), jobstore.Filter{State: jobwire.Failed, Prefix: "m1"}); n != 3 || err != nil {
+		r.t.Errorf("%d are retried, %v", n, err)
+	}
+	if n, err := r.CancelAll(r.t.Context(), jobstore.Filter{Tool: "embed"}, errdefs.New(errdefs.Cancelled, "no")); n != 3 || err != nil {
+		r.t.Errorf("%d are cancelled, %v", n, err)
+	}
+	r.wantListed(jobstore.Filter{State: jobwire.Failed}, "m2-a")
+}
+
+func jobWaitsForThoseThatItNeeds(r *rig) {
+	r.submit("a", jobwire.Submission{})
+	r.submit("b", jobwire.Submission{})
+	r.submit("sum", jobwire.Submission{Needs: []string{"b", "a", "a"}, Session: "s"})
+	r.submit("always", jobwire.Submission{Needs: []string{"a", "b"}, AnyEnd: true})
+	r.next("a").succeed("A")
+	held := r.next("b")
+	if p := r.await("sum", jobwire.Queued).Progress; p == nil || p.Done != 1 || p.Total != 2 {
+		r.t.Errorf("the progress is %+v", p)
+	}
+	held.fail()
+	r.next("always").succeed("")
+	if job := r.await("sum", jobwire.Queued); job.BlockedBy != "b" {
+		r.t.Errorf("%+v", job)
+	}
+	r.submit("other", jobwire.Submission{Session: "s"})
+	r.next("other").succeed("")
+	r.await("other", jobwire.Done)
+	r.until("it counts as overdue", func() bool { return r.summary().OldestDue != 0 })
+	r.reopen(func(*jobstore.Config) {})
+	r.retry("b")
+	r.next("b").succeed("B")
+	sum := r.next("sum")
+	page, err := r.ReadNeeded(r.t.Context(), sum.Job.Run, "")
+	if err != nil || len(page.Jobs) != 2 || string(page.Jobs[0].Result)+string(page.Jobs[1].Result) != "AB" {
+		r.t.Errorf("%+v, %v", page, err)
+	}
+	sum.succeed("")
+	r.wantNoRun()
+}
+
+func needsBindToJobsAndNotToIDs(r *rig) {
+	later := jobwire.Submission{After: time.Hour.Microseconds(), Replace: true}
+	r.submit("a", later)
+	r.submit("every", jobwire.Submission{After: later.After, Every: later.After})
+	r.submit("foreign", jobwire.Submission{After: later.After, Caller: "bob"})
+	for id, want := range map[string]errdefs.Reason{"absent": errdefs.CallNotFound, "foreign": errdefs.CallNotFound, "every": errdefs.InvalidArguments} {
+		_, err := r.Submit(r.t.Context(), newJob("sum", jobwire.Submission{Needs: []string{id}}))
+		r.wantReason(err, want)
+	}
+	r.submit("sum", jobwire.Submission{Needs: []string{"a"}})
+	r.submit("a", later)
+	r.wantError("sum", errdefs.Conflict)
+
+	r.submit("middle", jobwire.Submission{Needs: []string{"a"}, AnyEnd: true})
+	r.submit("top", jobwire.Submission{Needs: []string{"middle"}, AnyEnd: true})
+	if _, err := r.CancelWithNeeds(r.t.Context(), "top"); err != nil {
+		r.t.Fatal(err)
+	}
+	for _, id := range []string{"a", "middle", "top"} {
+		r.await(id, jobwire.Cancelled)
+	}
+	r.wantNoRun()
+}
+
+func neededResultStaysUntilItIsRead(r *rig) {
+	r.reopen(func(cfg *jobstore.Config) { cfg.TTL = time.Millisecond })
+	r.submit("a", jobwire.Submission{})
+	r.submit("sum", jobwire.Submission{Needs: []string{"a"}})
+	r.submit("alone", jobwire.Submission{})
+	r.next("a").succeed("A")
+	r.next("alone").succeed("")
+	sum := r.next("sum")
+	r.until("a job that nothing needs has expired", func() bool {
+		_, err := r.Get(r.t.Context(), "alone")
+		return err != nil
+	})
+	if page, err := r.ReadNeeded(r.t.Context(), sum.Job.Run, ""); err != nil || len(page.Jobs) != 1 || string(page.Jobs[0].Result) != "A" {
+		r.t.Errorf("%+v, %v", page, err)
+	}
+	sum.succeed("")
+	r.until("all have expired", func() bool { return r.summary().Bytes == 0 })
+}
+
+func retriedPartHoldsItsJobBackAgain(r *rig) {
+	for _, id := range []string{"a", "b"} {
+		r.submit(id, jobwire.Submission{})
+		r.next(id).fail()
+		r.await(id, jobwire.Failed)
+	}
+	r.room.Store(0)
+	r.submit("sum", jobwire.Submission{Needs: []string{"a", "b"}, AnyEnd: true})
+	r.retry("a")
+	r.submit("b", jobwire.Submission{Replace: true, After: hour})
+	r.room.Store(2)
+	again := r.next("a")
+	r.wantNoRun()
+	again.succeed("")
+	sum := r.next("sum")
+	defer sum.succeed("")
+	if page, err := r.ReadNeeded(r.t.Context(), sum.Job.Run, ""); err != nil || len(page.Jobs) != 2 || page.Jobs[1].State != jobwire.Failed {
+		r.t.Errorf("%+v, %v", page, err)
+	}
+}
+
+func scheduleWithAnotherStartIsReplaced(r *rig) {
+	at := time.Now().Add(time.Hour).UnixMicro()
+	r.submit("daily", jobwire.Submission{Every: 24 * hour, At: at})
+	if job := r.submit("daily", jobwire.Submission{Every: 24 * hour, At: at + hour, Replace: true}); job.Due != at+hour {
+		r.t.Errorf("it's due at %d, want %d", job.Due, at+hour)
+	}
+}
