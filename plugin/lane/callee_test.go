@@ -3,6 +3,7 @@ package lane_test
 import (
 	"context"
 	"errors"
+	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -186,6 +187,34 @@ func TestEndOfTheLaneStopsTheTools(t *testing.T) {
 			t.Fatal(err)
 		}
 		wantReason(t, <-stopped, errdefs.Cancelled)
+	})
+}
+
+func TestClosedLaneEndsBeforeItsToolsCanAnswerThatTheyWereCancelled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := net.Pipe()
+		r, called := &raw{t, a, lane.Local(a, 0)}, make(chan context.Context)
+		go func() {
+			r.send(helloFrame(greeting()))
+			_, _ = r.carrier.Read() // the lane's own hello
+			r.send(callFrame(1, "x"))
+		}()
+		l, err := lane.Accept(t.Context(), lane.Local(b, 0), lane.Config{Serve: func(ctx context.Context, _ *lane.Inbound) {
+			called <- ctx
+			<-ctx.Done()
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		go func() { _ = l.Run(ctx) }()
+		tool := <-called
+		synctest.Wait()
+		cancel()
+		if tool.Err() != nil && l.Err() == nil {
+			t.Error("the tool is cancelled, and the lane would still send its answer")
+		}
+		<-tool.Done()
 	})
 }
 

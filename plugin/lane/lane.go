@@ -124,7 +124,8 @@ func (l *Lane) Agent() string { return l.agent }
 // goroutine of the lane. It closes the carrier, and returns after the last Serve
 // has returned: why the lane ended, or nil when that was ctx.
 func (l *Lane) Run(ctx context.Context) error {
-	inner, cancel := context.WithCancel(ctx)
+	// A handler is cancelled only once the lane has ended. Its answer to that would hide the end from the other side.
+	inner, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	l.serving.Go(func() { l.fail(l.read(inner)) })
 	l.serving.Go(func() { l.failWrite(l.write()) })
@@ -143,6 +144,7 @@ func (l *Lane) Run(ctx context.Context) error {
 	if err := l.carrier.Close(); err != nil && l.cfg.Logger != nil {
 		l.cfg.Logger.Debug("closing the lane's carrier", "error", err)
 	}
+	defer context.AfterFunc(ctx, cancel)()
 	l.serving.Wait()
 	if ctx.Err() != nil {
 		return nil
