@@ -8,7 +8,6 @@ import time
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from snakepit._api import hostmetadata
 from snakepit._telemetry.recorder import recorder, text
 
 if TYPE_CHECKING:
@@ -17,6 +16,7 @@ if TYPE_CHECKING:
 METADATA_KEYS: Final = ("traceparent", "tracestate", "snakepit-spans")
 """The entries of a call's metadata that TraceContext reads."""
 _TRACEPARENT: Final = re.compile(r"[0-9a-f]{2}-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})")
+JOB_KEY: Final = "snakepit-job"
 _MAX_ATTRIBUTES: Final = 32
 _MAX_TEXT: Final = 256
 _MAX_ITEMS: Final = 32
@@ -41,9 +41,7 @@ class TraceContext(NamedTuple):
         if found is None:
             return None
         state, exported = metadata.get("tracestate", ""), "snakepit-spans" in metadata
-        return cls(
-            found[1], found[2], found[3], state, exported, metadata.get(hostmetadata.JOB, "")
-        )
+        return cls(found[1], found[2], found[3], state, exported, metadata.get(JOB_KEY, ""))
 
     def metadata(self) -> dict[str, str]:
         """Gives the metadata of a call under this span."""
