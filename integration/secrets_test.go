@@ -123,6 +123,7 @@ func TestOnlyOperatorsAndTheLogGetAnUnexpectedExceptionsText(t *testing.T) {
 	}
 	wantID("the list of jobs", d.ask(t.Context(), shop, "GET /v1/jobs"), "CalledProcessError")
 	wantID("that list by gRPC", d.byGRPC(t, shop, "jobs"), "CalledProcessError")
+	wantID("a job's record", d.ask(t.Context(), shop, "GET /v1/jobs/job-export/record"), "CalledProcessError")
 	wantID("a job's state", d.ask(t.Context(), shop, "DELETE /v1/jobs/job-export"), "CalledProcessError")
 	for _, tool := range []string{"serialized", "validated", "lazy"} {
 		wantID(tool, d.ask(t.Context(), shop, "POST /v1/tools/"+tool), "")
@@ -134,7 +135,7 @@ func TestOnlyOperatorsAndTheLogGetAnUnexpectedExceptionsText(t *testing.T) {
 			}
 		}
 	}
-	if list := d.ask(t.Context(), shop, "GET /v1/jobs"); strings.Count(list, "no such order") != 2 {
+	if list := d.ask(t.Context(), shop, "GET /v1/jobs"); strings.Count(list, "no such order") != 4 {
 		t.Errorf("the list of jobs: %s", list)
 	}
 	d.want(t, ops, "POST /v1/tools/export", "", "500…"+kept)

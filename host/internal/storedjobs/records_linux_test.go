@@ -26,13 +26,11 @@ func TestToolSplitsItsWorkAndReadsTheParts(t *testing.T) {
 	r := newRig(t, "http_listen=127.0.0.1:0").start()
 	shop := r.dialAs(access.Token{Name: "shop", Role: access.Call})
 	var id string
-	numbers := make([]int, 1001) // more than one page
-	numbers[0], numbers[1000] = 3, 4
-	r.must(shop.Call(t.Context(), "split", args{"numbers": numbers}, &id, snakepit.Session("ann")))
+	r.must(shop.Call(t.Context(), "split", args{"numbers": []int{3, 0, 4}}, &id, snakepit.Session("ann")))
 	sum, err := snakepit.FindJob(t.Context(), shop, id)
 	r.must(err)
 	r.wantText(sum, "ann/sum: 25")
-	if needs := r.recordOf(shop, id).Needs; len(needs) != 1001 || !strings.HasPrefix(needs[0], "ann/") {
+	if needs := r.recordOf(shop, id).Needs; len(needs) != 3 || !strings.HasPrefix(needs[0], "ann/") {
 		t.Errorf("it needs %d jobs", len(needs))
 	}
 	r.wantError(r.recordOf(shop, id).Args(new(any)), errdefs.PermissionDenied, "operator")

@@ -239,3 +239,22 @@ func scheduleWithAnotherStartIsReplaced(r *rig) {
 		r.t.Errorf("it's due at %d, want %d", job.Due, at+hour)
 	}
 }
+
+func largeNeededResultsComeInPages(r *rig) {
+	ids := []string{"a", "b", "c"}
+	for _, id := range ids {
+		r.submit(id, jobwire.Submission{})
+		r.next(id).succeed(strings.Repeat(id, 4<<20))
+	}
+	r.submit("sum", jobwire.Submission{Needs: ids})
+	sum := r.next("sum")
+	defer sum.succeed("")
+	after := ""
+	for _, want := range []int{2, 1, 0} {
+		page, err := r.ReadNeeded(r.t.Context(), sum.Job.Run, after)
+		after = page.Next
+		if err != nil || len(page.Jobs) != want || (want == 0) != (after == "") {
+			r.t.Fatalf("a page has %d jobs, want %d; %v", len(page.Jobs), want, err)
+		}
+	}
+}

@@ -58,6 +58,7 @@ func rules() map[string]func(*rig) {
 		"a needed result stays until it's read":   neededResultStaysUntilItIsRead,
 		"a retried part holds its job back again": retriedPartHoldsItsJobBackAgain,
 		"a schedule with another start is new":    scheduleWithAnotherStartIsReplaced,
+		"large needed results come in pages":      largeNeededResultsComeInPages,
 	}
 }
 
