@@ -138,6 +138,8 @@ var afterKnownLoad = map[string]string{
 	"memory_checkpoints_total":        `== 0`,
 	"memory_failed_checkpoints_total": `== 0`,
 	"memory_written_bytes_total":      `== 0`,
+	"memory_checkpoint_seconds_total": `== 0`,
+	"memory_tool_seconds_total":       `== 0`,
 	"memory_wakes_total":              `== 0`,
 	"memory_moves_total":              `== 0`,
 	"memory_lost_calls_total":         `== 0`,
