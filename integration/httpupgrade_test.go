@@ -282,9 +282,9 @@ func TestNodesUpgradeFailsNoHTTPRequestAndTicketsHoldOnAllNodes(t *testing.T) {
 		a.hold("sent", "Snakepit-Session: b2"), a.meanwhile(a.ticks("{}", "Snakepit-Session: b3")),
 		b.hold("forwarded", "Snakepit-Session: a2"), b.meanwhile(b.ticks("{}", "Snakepit-Session: a3")),
 	}
-	running = append(running, b.meanwhile(func() { // A cluster without a database answers at the call's end.
-		b.expect("200 1", "POST /v1/tools/visit", "Prefer: respond-async", "Snakepit-Session: a2", "Idempotency-Key: j")
-	}))
+	a.expect("200", "POST /v1/tools/who", "Snakepit-Session: a4")
+	b.expect("200 1", "POST /v1/tools/visit", "Prefer: respond-async", "Snakepit-Session: a4", "Idempotency-Key: j") // No database stores it.
+	running = append(running, b.hold("deferred", "Prefer: respond-async", "Snakepit-Session: a4"))
 	for range 3 {
 		a.upgrade()
 		b.upgrade()
