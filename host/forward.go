@@ -3,6 +3,7 @@ package host
 import (
 	"cmp"
 	"context"
+	"sync/atomic"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
@@ -29,25 +30,58 @@ func (r *routes) forward(o opening, c *Call, to forwardTarget) error {
 	ctx, cancel := context.WithCancelCause(o.whole)
 	o.whole = ctx
 	watchdog := r.watchOwner(ctx, cancel, c.req.Session, to.node)
+	outlasts := (c.isCarriedLeg || jobs.IsRunID(c.id)) && to.node != ""
+	endWait := func() (isStillInside bool) { return true }
+	if outlasts {
+		endWait = h.waitOnOtherNode()
+	}
 	a, err := r.startOnNode(o, cancel, c, to)
+	isInside := endWait()
 	if err != nil {
 		watchdog.stop()
 		cancel(nil)
-		h.life.Exit()
+		if isInside {
+			h.leaveResumable(outlasts)
+			h.life.Exit()
+		}
 		return err
 	}
 	watchdog.noteStart()
 	r.forwardedCalls.Add(1)
-	if (c.isCarriedLeg || jobs.IsRunID(c.id)) && to.node != "" {
-		a.outlasts, a.resumable = true, true
-		h.resumables.Add()
-	}
+	a.outlasts, a.resumable = outlasts, outlasts
 	c.attempt.Store(a)
+	if !isInside {
+		watchdog.stop()
+		a.released.Do(func() {}) // It holds nothing, and its run ends with ctx.
+		return nil
+	}
 	h.life.Go(func() {
 		defer watchdog.stop()
 		a.watch(ctx)
 	})
 	return nil
+}
+
+// waitOnOtherNode counts a call as resumable while another node queues it. If this engine leaves its calls meanwhile,
+// the call keeps its place there, and is no longer work that Run waits for.
+func (h *Host) waitOnOtherNode() (end func() (isStillInside bool)) {
+	h.resumables.Add()
+	var isDecided atomic.Bool
+	ended := make(chan struct{})
+	h.life.Go(func() {
+		select {
+		case <-ended:
+		case <-h.life.CallsLeft():
+			if isDecided.CompareAndSwap(false, true) {
+				h.resumables.Remove()
+				h.life.Exit()
+			}
+		}
+	})
+	return func() bool {
+		close(ended)
+		return isDecided.CompareAndSwap(false, true)
+	}
 }
 
 // startOnNode has a node start the call, and cancels the call when o.wait ends first.

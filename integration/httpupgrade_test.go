@@ -282,15 +282,19 @@ func TestNodesUpgradeFailsNoHTTPRequestAndTicketsHoldOnAllNodes(t *testing.T) {
 		a.hold("sent", "Snakepit-Session: b2"), a.meanwhile(a.ticks("{}", "Snakepit-Session: b3")),
 		b.hold("forwarded", "Snakepit-Session: a2"), b.meanwhile(b.ticks("{}", "Snakepit-Session: a3")),
 	}
-	a.expect("200", "POST /v1/tools/who", "Snakepit-Session: a4")
-	b.expect("200 1", "POST /v1/tools/visit", "Prefer: respond-async", "Snakepit-Session: a4", "Idempotency-Key: j") // No database stores it.
-	running = append(running, b.hold("deferred", "Prefer: respond-async", "Snakepit-Session: a4"))
+	running = append(running, // No database stores these, and they wait for their session on the other node.
+		b.meanwhile(func() {
+			b.expect("200 1", "POST /v1/tools/visit", "Prefer: respond-async", "Snakepit-Session: a2", "Idempotency-Key: j")
+		}),
+		a.meanwhile(func() { a.expect("200 1", "POST /v1/tools/visit", "Prefer: respond-async", "Snakepit-Session: b2") }),
+	)
 	for range 3 {
 		a.upgrade()
 		b.upgrade()
 	}
 	a.release(running...)
 	b.expect("200 1", "GET /v1/results/j")
+	a.expect("200 2", "POST /v1/tools/visit", "Snakepit-Session: b2")
 }
 
 func TestUpgradesFailNoCallThatUsesAHostToolUnderOverload(t *testing.T) {

@@ -218,7 +218,7 @@ func TestRecordsFiltersAndNeedsByHTTPAndTheCommandLine(t *testing.T) {
 		{"POST /v1/jobs/retry?tool=absent", "", `200 application/json {"jobs":0}`},
 		{submit + `{"tool": "user", "id": "later", "after": "1h"}`, "", "202"},
 		{submit + `{"tool": "user", "id": "last", "needs": ["later"], "any_end": true}`, "", "202"},
-		{"DELETE /v1/jobs/last?with_needs=true", "", `200…"state":"cancelled"`},
+		{"DELETE /v1/jobs/last/with-needs", "", `200…"state":"cancelled"`},
 		{"GET /v1/jobs/later", "", "410"},
 	} {
 		d.want(t, shop, c[0], c[1], c[2])

@@ -43,6 +43,7 @@ func (a API) Routes() []web.Route {
 		{Pattern: "POST /v1/jobs/{id}/retry", Role: access.Call, Serve: a.retryJob},
 		{Pattern: "GET /v1/jobs/{id}", Role: access.Call, Serve: a.getJob},
 		{Pattern: "DELETE /v1/jobs/{id}", Role: access.Call, Serve: a.cancelJob},
+		{Pattern: "DELETE /v1/jobs/{id}/with-needs", Role: access.Call, Serve: a.cancelWithNeeds},
 		{Pattern: "GET /v1/tools", Role: access.Any, Serve: a.listTools},
 		{Pattern: "GET /openapi.json", Role: access.Any, Serve: a.openAPI},
 		{Pattern: "GET /v1/crashes", Role: access.Operate, Serve: a.listCrashes},

@@ -46,13 +46,6 @@ func (a API) getJob(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (a API) cancelJob(w http.ResponseWriter, r *http.Request) error {
-	switch r.URL.Query().Get("with_needs") {
-	case "true":
-		return a.cancelWithNeeds(w, r)
-	case "", "false":
-	default:
-		return web.Refusal(http.StatusBadRequest, "with_needs in the query must be true or false")
-	}
 	job, err := a.jobs().Cancel(r.Context(), r.PathValue("id"))
 	if err != nil {
 		return explainMissing(err)

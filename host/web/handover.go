@@ -134,6 +134,6 @@ func isCall(route Route, r *http.Request) bool {
 	if op := policy.OfRoute(route.Pattern); op != nil && !op.GetToolWork() {
 		return false
 	}
-	needsStore := strings.HasPrefix(r.URL.Path, jobsPath) && (!strings.HasSuffix(route.Pattern, "{id}") || r.URL.Query().Has("with_needs"))
+	needsStore := strings.HasPrefix(r.URL.Path, jobsPath) && !strings.HasSuffix(route.Pattern, "{id}")
 	return route.Role == access.Call && r.Method != http.MethodDelete && !needsStore
 }

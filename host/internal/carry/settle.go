@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
@@ -75,7 +76,7 @@ func (s *settling) step(ctx context.Context) bool {
 	case len(pinned) > 0:
 		s.holdSuccessors(pinned)
 		return false
-	case time.Now().Before(s.nextTry) && !s.isFree(members(&s.calls)):
+	case time.Now().Before(s.nextTry) && !s.isFree():
 		return false
 	case s.try(ctx):
 		return true
@@ -114,18 +115,22 @@ func (s *settling) try(ctx context.Context) bool {
 	began := time.Now()
 	lastYoung := began
 	for time.Since(lastYoung) < shortCall && time.Since(began) < longestTry && sleep.For(ctx, pollEvery) {
-		running := members(&s.calls)
-		if slices.ContainsFunc(running, (*Call).isYoung) {
+		if slices.ContainsFunc(members(&s.calls), (*Call).isYoung) {
 			lastYoung = time.Now()
-		} else if s.isFree(running) {
+		} else if s.staysFree(ctx) {
 			return true
 		}
 	}
-	return s.isFree(members(&s.calls))
+	return s.staysFree(ctx)
 }
 
-func (s *settling) isFree(running []*Call) bool {
-	return s.requests.Load() == 0 && !slices.ContainsFunc(running, (*Call).isPinned) && s.CanLeave()
+// staysFree looks twice, since a waiting call may be on its way from its queue to a worker.
+func (s *settling) staysFree(ctx context.Context) bool {
+	return s.isFree() && sleep.For(ctx, pollEvery) && s.isFree()
+}
+
+func (s *settling) isFree() bool {
+	return s.requests.Load() == 0 && !slices.ContainsFunc(members(&s.calls), (*Call).isPinned) && s.CanLeave()
 }
 
 // isYoung reports whether the call has just come, or just left its queue.
@@ -134,7 +139,8 @@ func (c *Call) isYoung() bool { return time.Since(c.began)-time.Duration(c.queue
 // isPinned reports whether the call is expected to need this process's engine until its end.
 func (c *Call) isPinned() bool {
 	if c.leg.Load() == nil {
-		return c.isFragile() || !c.req.Resumable
+		mayBeginSoon := !driver.IsPatient(&c.req) // Any other call begins or fails within queue_timeout.
+		return !c.req.Resumable || (mayBeginSoon && c.isFragile())
 	}
 	leg, isOwn := c.Leg().(ownLeg)
 	return isOwn && leg.IsRunning() && (c.isFragile() || leg.NeedsHost() || !leg.IsResumable())

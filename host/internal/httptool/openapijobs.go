@@ -113,6 +113,13 @@ func inQuery(name, description string, schema object) object {
 	return object{"name": name, "in": "query", "description": description, "schema": schema}
 }
 
+func cancelJob(name, summary string, id object) object {
+	return object{
+		"operationId": "snakepit." + name, "tags": []string{"jobs"}, "summary": summary, "parameters": []object{id},
+		"responses": object{"200": jobResponse("The job has ended."), "202": jobResponse("The job is being stopped."), "default": problemResponse()},
+	}
+}
+
 func retryJob(id object) object {
 	return object{
 		"operationId": "snakepit.retry_job", "tags": []string{"jobs"}, "summary": "Runs a stored job again that has failed or was cancelled.",

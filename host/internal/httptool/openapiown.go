@@ -45,17 +45,14 @@ func ownPaths() object {
 			"parameters": []object{id, wait, acceptJSON()},
 			"responses":  object{"200": result, "202": jobResponse("The job hasn't ended."), "default": problemResponse()},
 		},
-		"delete": object{
-			"operationId": "snakepit.cancel_job", "tags": []string{"jobs"}, "summary": "Cancels a job.",
-			"parameters": []object{id, inQuery("with_needs", "Also cancels the jobs that it needs.", object{"type": "boolean"})},
-			"responses":  object{"200": jobResponse("The job has ended."), "202": jobResponse("The job is being stopped."), "default": problemResponse()},
-		},
+		"delete": cancelJob("cancel_job", "Cancels a job.", id),
 	}
 	return object{
 		"/v1/jobs":                    object{"post": submitJob(), "get": listJobs(), "delete": changeJobs("cancel_jobs", "Cancels the unfinished jobs that fit a filter.")},
 		"/v1/jobs/retry":              object{"post": changeJobs("retry_jobs", "Runs the failed jobs again that fit a filter, or with that state the cancelled ones.")},
 		"/v1/jobs/{id}":               job,
 		"/v1/jobs/{id}/retry":         object{"post": retryJob(id)},
+		"/v1/jobs/{id}/with-needs":    object{"delete": cancelJob("cancel_job_with_needs", "Cancels a job and the jobs that it needs.", id)},
 		"/v1/jobs/{id}/record":        object{"get": getRecord(id)},
 		"/v1/sessions/{session}/copy": object{"post": copySession()},
 	}
