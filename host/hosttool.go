@@ -36,11 +36,8 @@ type HostTool struct {
 	// with ctx are nested: they share its deadline.
 	//
 	// Callers get an error of proto/errdefs as it is. For any other error, a panic or
-	// runtime.Goexit they get "internal error" with an id, under which Log has the text.
+	// runtime.Goexit they get "internal error" with an id, under which the host's log has the text.
 	Func func(ctx context.Context, args []byte) ([]byte, error)
-	// Log gets the errors whose text callers don't get, as the method Error of a logger does;
-	// nil: the host's log.
-	Log func(message string, fields ...any)
 }
 
 // Offer makes a function callable as a host tool, until remove is called. It fails with

@@ -58,10 +58,7 @@ func (s *startup) reportOutdatedSDK(text string) {
 	if _, reported := s.l.undeclaring.LoadOrStore(s.spec.Pool, struct{}{}); reported {
 		return
 	}
-	s.logger.Error(text)
-	if notices := s.proc.log.notices; notices != nil {
-		notices.Error("snakepit: " + text)
-	}
+	s.l.notify(s.logger, text)
 }
 
 // isPythonWithRecords reports whether a worker has a tool that may return more fields than it declares.

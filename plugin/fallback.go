@@ -25,15 +25,6 @@ func (p *process) fallback() string {
 	return clean(string(reason), maxReason)
 }
 
-// reportFallback logs why workers are executed. `snakepit call` and `dev` have no log, and show Output.
 func (f *forkserver) reportFallback() {
-	const text = "workers can't be forked; they are executed, as with start: exec"
-	f.logger().Error(text, "why", f.unfit)
-	if out := f.owner.l.output; out != nil && !f.logger().IsError() {
-		out.mu.Lock()
-		defer out.mu.Unlock()
-		_, _ = io.WriteString(out.to, "snakepit: "+text+": "+f.unfit+"\n") // a failed write can't be reported
-	} else if notices := f.proc.log.notices; notices != nil {
-		notices.Error("snakepit: "+text, "why", f.unfit)
-	}
+	f.owner.l.notify(f.logger(), "workers can't be forked; they are executed, as with start: exec: "+f.unfit)
 }

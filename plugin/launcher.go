@@ -63,9 +63,6 @@ type Config struct {
 	Secret string
 	// Logger gets the workers' log lines and the launcher's. If it's nil, nothing is logged.
 	Logger hclog.Logger
-	// Notices is for a launcher without a log. It gets what would otherwise go wrong in silence: the SDK's own
-	// errors about an adapter, and a fallback from forking. It may be nil.
-	Notices hclog.Logger
 	// Output gets what the workers print, as it comes. If Output is nil, Logger gets the text line by
 	// line, at debug level. If Output has the method Log of an hclog.Logger, it also gets the workers'
 	// log records.
@@ -315,12 +312,19 @@ func checkFolder(dir string) error {
 	return nil
 }
 
+// notify logs an error that no call returns. If the log is switched off, Config.Output gets it.
+func (l *Launcher) notify(logger hclog.Logger, text string) {
+	logger.Error(text)
+	if out := l.output; out != nil && !logger.IsError() {
+		out.mu.Lock()
+		defer out.mu.Unlock()
+		_, _ = io.WriteString(out.to, "snakepit: "+text+"\n") // a failed write can't be reported
+	}
+}
+
 // newWorkerLog makes a worker's log that writes to no file.
 func (l *Launcher) newWorkerLog(id driver.WorkerID) *workerLog {
 	log := &workerLog{logger: l.log(id), dropped: &l.dropped}
-	if l.cfg.Notices != nil {
-		log.notices = l.cfg.Notices.With("worker", id)
-	}
 	if l.output != nil {
 		log.output = &toolOutput{shared: l.output, log: log}
 	}

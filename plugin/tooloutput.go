@@ -130,9 +130,7 @@ func (o *toolOutput) record(line []byte) bool {
 	}
 	logger, ok := o.shared.to.(recordLogger)
 	if !ok {
-		e := o.log.entry(line)
-		e.logTo(o.log.logger)
-		o.log.notice(e)
+		o.log.entry(line).logTo(o.log.logger)
 		return true
 	}
 	args := append([]any{"logger", clean(module, maxValue)}, o.log.entry(line).fields...)

@@ -26,7 +26,6 @@ type workerLog struct {
 
 	path    string // empty if there's no file
 	logger  hclog.Logger
-	notices hclog.Logger  // see Config.Notices
 	output  *toolOutput   // gets what the worker prints, in place of logger; if it's nil, logger gets it
 	dropped *droppedLines // the launcher's; nil: every line is logged
 	onLine  func()        // is called for each line that is logged; may be nil
@@ -59,7 +58,6 @@ func (l *workerLog) line(raw []byte, cut bool) {
 	}
 	if l.output == nil {
 		e.logTo(l.logger)
-		l.notice(e)
 	} else if keeper, ok := l.logger.(lineKeeper); ok && l.bypassesLogger(raw) {
 		keeper.Keep(e.level, e.lines, e.fields...)
 	}
@@ -105,13 +103,6 @@ func (l *workerLog) bypassesLogger(raw []byte) bool {
 	_, hasLog := l.output.shared.to.(recordLogger)
 	_, _, isRecord := decodeRecord(raw)
 	return hasLog || !isRecord
-}
-
-// notice passes an entry on if it's an error of the SDK's own logger.
-func (l *workerLog) notice(e logEntry) {
-	if l.notices != nil && e.level == hclog.Error && (e.module == "snakepit" || e.module == droppedModule) {
-		l.notices.Error("snakepit: "+e.message, e.fields...)
-	}
 }
 
 // stdoutLine takes a line of standard output, where a worker should print nothing but its handshake.

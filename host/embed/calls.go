@@ -3,7 +3,6 @@ package embed
 import (
 	"context"
 	"iter"
-	"log/slog"
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/inprocess"
@@ -41,14 +40,5 @@ func (h *Host) Tools(ctx context.Context) ([]snakepit.Tool, error) { return h.ca
 
 // newCaller makes the caller through which this program calls the engine's tools.
 func (h *Host) newCaller() *inprocess.Caller {
-	return &inprocess.Caller{Engine: h.engine, Refuse: h.refuseEnded, Log: h.toolLog()}
-}
-
-// toolLog returns the log for those errors of host tools that are hidden from callers. A program
-// without Config.Logger gets them in slog's default logger, because they would be lost otherwise.
-func (h *Host) toolLog() func(message string, fields ...any) {
-	if h.cfg.Logger != nil {
-		return nil // the host's log has them
-	}
-	return func(message string, fields ...any) { slog.Default().Error(message, fields...) }
+	return &inprocess.Caller{Engine: h.engine, Refuse: h.refuseEnded}
 }

@@ -42,8 +42,8 @@ type Config struct {
 	// Set holds knobs of all pools as "knob=value". docs/configuration.md lists the
 	// knobs.
 	Set []string
-	// Logger gets the log of the host and of its workers. Nil: there is no log, and slog's default logger
-	// gets the few errors that no call returns, such as the SDK's about an adapter, and those of stored jobs.
+	// Logger gets the log of the host and of its workers. Nil: slog's default logger gets the errors.
+	// hclog.NewNullLogger() switches the log off.
 	Logger hclog.Logger
 	// Slog is Logger for programs that log with log/slog. Only one of the two may be set.
 	Slog *slog.Logger
@@ -102,16 +102,7 @@ type Config struct {
 	FS fs.FS
 }
 
-// notices returns the logger for plugin.Config.Notices; nil if the host has a log.
-func (cfg Config) notices() hclog.Logger {
-	if cfg.Logger != nil || cfg.Slog != nil {
-		return nil
-	}
-	return logging.FromSlog(slog.Default())
-}
-
-// logger returns Config.Logger or Config.Slog, filtered by policy. If neither is set, the logger
-// drops everything.
+// logger returns Config.Logger, Config.Slog, or else the errors of slog's default logger, filtered by policy.
 func (cfg Config) logger(policy *logging.Policy) (hclog.Logger, error) {
 	switch {
 	case cfg.Logger != nil && cfg.Slog != nil:
@@ -121,7 +112,17 @@ func (cfg Config) logger(policy *logging.Policy) (hclog.Logger, error) {
 	case cfg.Logger != nil:
 		return policy.Filter(cfg.Logger), nil
 	}
-	return hclog.NewNullLogger(), nil
+	errorsOnly := logging.FromSlog(slog.Default())
+	errorsOnly.SetLevel(hclog.Error)
+	return policy.Filter(errorsOnly), nil
+}
+
+// notify logs an error that no call returns. If the log is switched off, Progress gets it.
+func (h *Host) notify(text string, pairs ...any) {
+	h.logger.Error(text, pairs...)
+	if h.cfg.Logger != nil && !h.cfg.Logger.IsError() && h.cfg.Progress != nil {
+		_, _ = io.WriteString(h.cfg.progress(), "warning: "+text+"\n") // progress may be lost
+	}
 }
 
 // Pool is one of several pools.

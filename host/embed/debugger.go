@@ -1,7 +1,6 @@
 package embed
 
 import (
-	"cmp"
 	"context"
 	"net"
 	"strconv"
@@ -36,13 +35,12 @@ func (h *Host) warnOfDebugger(ctx context.Context) {
 	if port, err := strconv.ParseUint(h.cfg.Debugger, 10, 16); err != nil || port == 0 {
 		return // there is none, or it's a terminal
 	}
-	log := cmp.Or(h.cfg.notices(), h.logger)
 	if h.set.hasSeveralWorkers() {
-		log.Warn("an editor attaches to one worker, so its breakpoints miss the calls on the others: run one pool with one worker while you debug")
+		h.notify("an editor attaches to one worker, so its breakpoints miss the calls on the others: run one pool with one worker while you debug")
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort("127.0.0.1", h.cfg.Debugger))
 	if err != nil {
-		log.Warn("the debugger's port is taken, so a worker listens there only once it's free", "error", err)
+		h.notify("the debugger's port is taken, so a worker listens there only once it's free: " + err.Error())
 		return
 	}
 	_ = listener.Close() // it has had no connection

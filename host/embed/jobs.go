@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -36,7 +34,7 @@ func (h *Host) newStoredJobs() *storedjobs.Layer {
 		Engine: h.engine, Driver: h.cfg.Jobs, IsNode: h.node != nil, Issuer: k.JWTIssuer, Timeout: k.StreamTimeout, SkipsSchedules: h.cfg.SkipSchedules,
 		Store: jobstore.Config{
 			URL: k.JobDatabase, Path: h.dirs.InData(jobstore.File), TTL: k.JobTTL, MaxJobs: int64(k.MaxJobs), MaxBytes: k.MaxJobBytes,
-			Log: h.jobsLog(), AllNodesAreCurrent: func() bool { return h.node == nil || h.registry.Overview().Level >= jobsFormatLevel },
+			Log: h.logger.Named("jobs"), AllNodesAreCurrent: func() bool { return h.node == nil || h.registry.Overview().Level >= jobsFormatLevel },
 		},
 		Owner:    func() string { return h.registry.Overview().Cluster },
 		MayStart: h.mayStartJobs, Token: h.tokenNamed, CheckRoom: h.checkRoomForJob, Audit: h.auditJobs,
@@ -52,15 +50,6 @@ func (h *Host) newStoredJobs() *storedjobs.Layer {
 		cfg.IDsLast = k.ResultTTL
 	}
 	return storedjobs.New(cfg)
-}
-
-// jobsLog has the failures that no call returns, so it's there also for a host without a log.
-func (h *Host) jobsLog() hclog.Logger {
-	if notices := h.cfg.notices(); notices != nil {
-		notices.SetLevel(hclog.Error)
-		return h.logPolicy.Filter(notices).Named("jobs")
-	}
-	return h.logger.Named("jobs")
 }
 
 // misfits says which waiting jobs don't fit a pool's tools after a change, or why that isn't known; empty: all fit.
@@ -88,7 +77,7 @@ func (h *Host) reloadBesideJobs(ctx context.Context, pool string, opts host.Relo
 	}
 	last.Worker, last.Warning = "", h.misfits(ctx, pool, before, after)
 	if last.Warning != "" {
-		h.jobsLog().Error(last.Warning)
+		h.logger.Error(last.Warning)
 		tell(last)
 	}
 	return err

@@ -11,11 +11,12 @@ import (
 const unforkable = `import logging, sqlite3, snakepit
 db = sqlite3.connect(__file__ + ".db")
 logging.error("the adapter's own")
+logging.warning("a warning")
 @snakepit.tool(batch=2, wait="1m")
 def slow(n: list[int]) -> list[int]: ...
 `
 
-func TestHostWithoutALogShowsOnlyWhatWouldGoWrongInSilence(t *testing.T) {
+func TestHostWithoutALogGivesOnlyItsErrorsToTheDefaultLogger(t *testing.T) {
 	var logged bytes.Buffer
 	defer slog.SetDefault(slog.Default())
 	slog.SetDefault(slog.New(slog.NewTextHandler(&logged, nil)))
@@ -27,7 +28,7 @@ func TestHostWithoutALogShowsOnlyWhatWouldGoWrongInSilence(t *testing.T) {
 	if err := start(t, cfg).Close(); err != nil {
 		t.Fatal(err)
 	}
-	for text, want := range map[string]bool{"can't be forked": true, "slow": true, "adapter's own": false} {
+	for text, want := range map[string]bool{"can't be forked": true, "slow": true, "adapter's own": true, "a warning": false, "INFO": false} {
 		if strings.Contains(logged.String(), text) != want {
 			t.Errorf("%q: want %t in\n%s", text, want, &logged)
 		}

@@ -2,7 +2,6 @@ package embed
 
 import (
 	"context"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,7 +25,7 @@ func (h *Host) reportOutdatedEnvironments(ctx context.Context, name string) {
 		if name != "" && p.Name != name {
 			continue
 		}
-		env, err := next.orUVProject(ctx, i, next.environmentOf(i)).Find(ctx)
+		env, err := next.environmentOf(ctx, i).Find(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -55,9 +54,4 @@ func (s *settings) hasWarned(text string) bool {
 	return slices.ContainsFunc(s.loaded.Warnings, func(w config.Warning) bool { return w.Text == text })
 }
 
-func (h *Host) reportOutdated(pool, text string) {
-	h.logger.Error("a reload doesn't change a pool's environment", "pool", pool, "error", text)
-	if h.cfg.Logger == nil && h.cfg.Slog == nil {
-		_, _ = io.WriteString(h.cfg.progress(), "warning: "+text+"\n") // progress may be lost
-	}
-}
+func (h *Host) reportOutdated(pool, text string) { h.notify(text, "pool", pool) }

@@ -162,7 +162,7 @@ func (h *Host) launcherConfig() plugin.Config {
 		OrphanGrace: grace, StopAfter: k.StopAfter, ProbeTimeout: k.ProbeTimeout,
 		Isolated: k.Isolation == "pidns", NoCgroups: k.Cgroups == "off", Secret: k.JoinToken, Logger: h.logger, Output: h.cfg.Output,
 		Observer: h.telemetry, Debugger: h.cfg.Debugger, CrashDir: h.dirs.InData(crashes.Folder),
-		ResumeCalls: h.resumeWait() > 0, ResultTTL: k.ResultTTL, LossFile: h.dirs.InData("last-loss"), Notices: h.cfg.notices(),
+		ResumeCalls: h.resumeWait() > 0, ResultTTL: k.ResultTTL, LossFile: h.dirs.InData("last-loss"),
 		StoreSocket: filepath.Join(h.dirs.Run(), memorySocket), Closed: new(append(h.dirs.RunBases(), ownPaths(h.set.loaded, h.dirs.Data())...)),
 	}
 }

@@ -20,9 +20,6 @@ type Caller struct {
 	// Refuse says why nothing can be asked of the engine any more; nil: that's up to the
 	// engine.
 	Refuse func() error
-	// Log gets the errors of host tools that callers don't get to read; nil: the engine's
-	// log does.
-	Log func(message string, fields ...any)
 	// Jobs takes the calls that may concern stored jobs, for an engine without them; nil: the engine does.
 	Jobs func(ctx context.Context, tool string, in, out any, opts ...snakepit.CallOption) error
 

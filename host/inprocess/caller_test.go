@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -28,6 +30,11 @@ type caller struct {
 
 func newCaller(t *testing.T) caller {
 	t.Helper()
+	return newLoggingCaller(t, nil)
+}
+
+func newLoggingCaller(t *testing.T, log hclog.Logger) caller {
+	t.Helper()
 	started := make(chan driver.Invocation, 100)
 	report := hosttest.Tool{Tool: driver.Tool{Name: "report"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 		return []byte{7}, c.Report(ctx, driver.Progress{Done: 1, Total: 2, Message: "half"})
@@ -36,7 +43,7 @@ func newCaller(t *testing.T) caller {
 		started <- inv
 		return nil
 	}}
-	engine, err := host.New(host.Config{Launcher: launcher, Pools: []host.PoolConfig{{Name: "ml", Size: 1, Command: driver.Command{Path: "fake"}}}})
+	engine, err := host.New(host.Config{Launcher: launcher, Logger: log, Pools: []host.PoolConfig{{Name: "ml", Size: 1, Command: driver.Command{Path: "fake"}}}})
 	if err != nil {
 		t.Fatal(err)
 	}

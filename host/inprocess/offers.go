@@ -47,7 +47,6 @@ func (h *Caller) Offer(_ context.Context, tool snakepit.HostTool) error {
 		Tool:    host.Tool{Name: tool.Name, Description: tool.Description, InputSchema: tool.InputSchema},
 		Exposed: !tool.Private,
 		Func:    tool.Func,
-		Log:     h.Log,
 	})
 	if err != nil {
 		return err

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/inprocess"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -85,13 +87,12 @@ func TestWorkersCallAHostToolUnlessItIsPrivate(t *testing.T) {
 func TestHostToolsPlainErrorGoesToTheLogAndNotToTheCaller(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := newCaller(t)
-		logged := make(chan string, 1)
-		c.Log = func(message string, fields ...any) { logged <- fmt.Sprint(message, fields) }
+		var logged strings.Builder
+		c := newLoggingCaller(t, hclog.New(&hclog.LoggerOptions{Output: &logged, Level: hclog.Error}))
 		offer(t, c, snakepit.HostTool{Name: "query", Func: func(context.Context, []byte) ([]byte, error) { return nil, errors.New("the password is wrong") }})
 		err := c.Call(t.Context(), "query", nil, nil)
 		wantReason(t, "the call", err, errdefs.Internal)
-		if line := <-logged; !strings.Contains(line, "password") || strings.Contains(fmt.Sprint(err), "password") {
+		if line := logged.String(); !strings.Contains(line, "password") || strings.Contains(fmt.Sprint(err), "password") {
 			t.Errorf("the log has %q, and the caller %v", line, err)
 		}
 	})

@@ -18,6 +18,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/logging"
 	"github.com/snakepit-go/snakepit/host/rpc"
 )
 
@@ -52,7 +53,7 @@ func newWorld(t *testing.T) *world {
 	pool := host.PoolConfig{Name: "ml", Command: host.Command{Path: "fake"}, Size: 1}
 	other := pool
 	other.Name = "gpu"
-	first, second := node(t, cluster, "n1", pool, other), node(t, cluster, "n2")
+	first, second := node(t, cluster, "n1", here, pool, other), node(t, cluster, "n2", there)
 	awaitTool(second, "echo")
 	a, b := serve(t, first), serve(t, second)
 	return &world{T: t, pool: first, doors: []door{
@@ -62,11 +63,12 @@ func newWorld(t *testing.T) *world {
 	}}
 }
 
-func node(t *testing.T, cluster *hosttest.Cluster, id string, pools ...host.PoolConfig) *host.Host {
+func node(t *testing.T, cluster *hosttest.Cluster, id string, log *text, pools ...host.PoolConfig) *host.Host {
 	t.Helper()
 	member := cluster.Add(id)
 	engine, err := host.New(host.Config{
 		Node: id, Launcher: &hosttest.Launcher{Tools: tools()}, Pools: pools, Registry: member, Peers: member.Peers(), ShutdownTimeout: -1,
+		Logger: logging.FromSlog(log.logger()),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -106,7 +108,7 @@ func embedded(name string, engine *host.Host, log *text) door {
 		name: name, log: log,
 		offer: func(t *testing.T, name string, f function) {
 			t.Helper()
-			if _, err := engine.Offer(host.HostTool{Tool: host.Tool{Name: name}, Exposed: true, Func: f, Log: log.logger().Error}); err != nil {
+			if _, err := engine.Offer(host.HostTool{Tool: host.Tool{Name: name}, Exposed: true, Func: f}); err != nil {
 				t.Fatal(err)
 			}
 		},

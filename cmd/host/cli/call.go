@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit/adapters/interpreter"
@@ -212,7 +213,7 @@ func (p *program) connect(ctx context.Context, f callFlags) (backend.Host, strin
 		l.Output = p.printed
 	}
 	if !sets(c, "log_level") {
-		l.Logger = nil // the call's own error says what goes wrong
+		l.Logger = hclog.NewNullLogger() // the call's own error says what goes wrong
 	}
 	if c.HTTPListen != "" { // the port belongs to the service that runs with this configuration
 		l.Set = append(l.Set, "http_listen=")

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
@@ -60,7 +61,7 @@ func (p *program) develop(l *backend.LaunchOptions, c *config.Config) {
 	p.printed = p.toolOutput(l.Logger, sets(c, "log_level"))
 	l.Output = p.printed
 	if !sets(c, "log_level") {
-		l.Logger = nil // the log would repeat the errors that OnReload and OnCall print
+		l.Logger = hclog.NewNullLogger() // the log would repeat the errors that OnReload and OnCall print
 	}
 	l.OnReload = func(pool string, err error) { p.printOutcome("reload of pool "+pool, err) }
 	l.OnCall = func(at errdefs.Where, took time.Duration, err error) {

@@ -23,7 +23,6 @@ type HostTool struct {
 
 	Exposed, Yields, Returning bool
 	Func                       func(ctx context.Context, args []byte) ([]byte, error)
-	Log                        func(message string, fields ...any)
 }
 
 const (

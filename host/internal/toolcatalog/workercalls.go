@@ -101,10 +101,7 @@ func callerSession(ctx context.Context) driver.SessionID {
 
 // Function returns the runner of a tool.
 func (t *HostTools) Function(tool *HostTool) toolfunc.Function {
-	f := toolfunc.Function{Tool: tool.Name, Func: tool.Func, Log: tool.Log}
-	if f.Log == nil {
-		f.Log = t.log.Error
-	}
+	f := toolfunc.Function{Tool: tool.Name, Func: tool.Func, Log: t.log.Error}
 	return f
 }
 
