@@ -73,7 +73,7 @@ $(VENV)/.cluster: $(VENV)/.ready examples/cluster/requirements.txt
 
 .PHONY: jobs
 jobs: STEPS := 4
-jobs: setup ## Index documents as stored jobs, kill their service halfway, and watch it finish
+jobs: setup ## Import meeting notes as stored jobs, kill their service halfway, and watch it finish
 	@echo "[4/4] running examples/jobs …"
 	@go build -o bin/jobs ./examples/jobs
 	@bin/jobs -python $(VENV)/bin/python

@@ -12,7 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
-func TestJobsExampleIndexesEachDocumentOnce(t *testing.T) {
+func TestJobsExampleIndexesEachPartOnce(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	p := newPlace(t)
@@ -23,7 +23,7 @@ func TestJobsExampleIndexesEachDocumentOnce(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), example, "-python", program.Python(t))
 	cmd.Dir, cmd.Env = program.Root(t), append(p.env, "TMPDIR="+p.dir)
 	out, err := cmd.CombinedOutput()
-	story := regexp.MustCompile(`(?s)kill -9 of the service, with [23]\d of 40 .* 240 words\.\n.* 40 lines .* exactly once\.\n$`)
+	story := regexp.MustCompile(`(?s)kill -9 of the service, with [23]\d of 40 .* 40 parts: budget, launch\.\nStill queued: schedule:.* 40 lines .* exactly once\.\n$`)
 	if err != nil || !story.Match(out) {
 		t.Errorf("%v\n%s", err, out)
 	}

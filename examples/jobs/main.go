@@ -1,5 +1,5 @@
-// Command jobs starts a service that submits documents to be indexed, kills it halfway, and starts it again. It then
-// shows that each document was indexed exactly once. The service is this same program, with the flag -service.
+// Command jobs starts a service for meeting notes, kills it halfway through an import, and starts it again. It then
+// shows that each part was indexed exactly once. The service is this same program, with the flag -service.
 //
 //	make jobs
 package main
@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	documents = 40
+	parts     = 40
 	indexFile = "index.jsonl"
-	accepted  = "The service has submitted all documents, and their jobs are on disk."
+	accepted  = "The service has split a transcript, and the jobs are on disk."
 	patience  = 2 * time.Minute
 )
 
@@ -35,9 +35,9 @@ type options struct {
 func main() {
 	var o options
 	flag.StringVar(&o.python, "python", ".venv/bin/python", "an `interpreter` with the SDK")
-	flag.StringVar(&o.adapter, "adapter", "examples/jobs/index.py", "the adapter's `file`")
+	flag.StringVar(&o.adapter, "adapter", "examples/jobs/notes.py", "the adapter's `file`")
 	flag.StringVar(&o.folder, "service", "", "be the service, with its data in this `folder`")
-	flag.BoolVar(&o.submit, "submit", false, "let the service submit the documents")
+	flag.BoolVar(&o.submit, "submit", false, "let the service upload the transcript")
 	flag.Parse()
 	run := demonstrate
 	if o.folder != "" {
@@ -92,10 +92,10 @@ func killHalfway(ctx context.Context, o options) error {
 		return err
 	}
 	if line, _ := bufio.NewReader(output).ReadString('\n'); line != accepted+"\n" { // Wait has the cause.
-		return errors.Join(errors.New("the service hasn't submitted its documents"), first.Wait())
+		return errors.Join(errors.New("the service hasn't uploaded its transcript"), first.Wait())
 	}
 	say("%s", accepted)
-	for len(indexLines(o.folder)) < documents/2 {
+	for len(indexLines(o.folder)) < parts/2 {
 		select {
 		case <-ctx.Done():
 			return errors.Join(ctx.Err(), first.Wait())
@@ -104,7 +104,7 @@ func killHalfway(ctx context.Context, o options) error {
 	}
 	err = first.Process.Kill()
 	_ = first.Wait() // It reports the signal.
-	say("kill -9 of the service, with %d of %d documents indexed.", len(indexLines(o.folder)), documents)
+	say("kill -9 of the service, with %d of %d parts indexed.", len(indexLines(o.folder)), parts)
 	return err
 }
 
@@ -117,11 +117,12 @@ func indexLines(folder string) [][]byte {
 func checkIndex(folder string) error {
 	lines := indexLines(folder)
 	all := bytes.Join(lines, nil)
-	for n := range documents {
-		if runs := bytes.Count(all, []byte(nameOf(n))); runs != 1 {
-			return fmt.Errorf("%s was indexed %d times", nameOf(n), runs)
+	for n := range parts {
+		id := fmt.Sprintf("%s/part-%02d", meeting, n)
+		if runs := bytes.Count(all, []byte(id)); runs != 1 {
+			return fmt.Errorf("%s was indexed %d times", id, runs)
 		}
 	}
-	say("The index has %d lines for %d documents: each was indexed exactly once.", len(lines), documents)
+	say("The index has %d lines for %d parts: each was indexed exactly once.", len(lines), parts)
 	return nil
 }
