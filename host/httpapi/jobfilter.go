@@ -32,10 +32,11 @@ func (a API) listJobs(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	list := struct {
-		Jobs   []storedJob `json:"jobs"`
-		Next   string      `json:"next,omitempty"`
-		Paused string      `json:"paused,omitempty"`
-	}{Jobs: []storedJob{}, Next: page.Next, Paused: summary.Paused}
+		Jobs   []storedJob    `json:"jobs"`
+		Next   string         `json:"next,omitempty"`
+		Total  *jobwire.Total `json:"total,omitempty"`
+		Paused string         `json:"paused,omitempty"`
+	}{Jobs: []storedJob{}, Next: page.Next, Total: page.Total, Paused: summary.Paused}
 	for _, job := range page.Jobs {
 		list.Jobs = append(list.Jobs, storedJobOf(r, job))
 	}
@@ -72,13 +73,16 @@ func listRequestOf(query url.Values) (jobwire.Request, error) {
 	if state != "" && !slices.Contains(jobwire.StateNames(), state) {
 		return jobwire.Request{}, web.Refusal(http.StatusBadRequest, "state in the query must be one of %s", strings.Join(jobwire.StateNames(), ", "))
 	}
+	if !slices.Contains([]string{"", "true", "false"}, query.Get("total")) {
+		return jobwire.Request{}, web.Refusal(http.StatusBadRequest, "total in the query must be true or false")
+	}
 	limit, err := numberIn(query, "limit")
 	since, sinceErr := timeIn(query, "since")
 	until, untilErr := timeIn(query, "until")
 	text := func(name string) string { return strings.ToValidUTF8(query.Get(name), "?") }
 	return jobwire.Request{
 		Op: jobwire.List, State: jobwire.State(state), Session: text("session"), Caller: text("caller"), Tool: text("tool"), Prefix: text("prefix"),
-		Since: since, Until: until, After: text("after"), Limit: int(limit),
+		Since: since, Until: until, After: text("after"), Limit: int(limit), WithTotal: query.Get("total") == "true",
 	}, cmp.Or(err, sinceErr, untilErr)
 }
 

@@ -70,6 +70,8 @@ type Request struct {
 
 	After string `json:"after,omitempty"` // the last page's Next
 	Limit int    `json:"limit,omitempty"` // zero: 100; at most 1000
+	// WithTotal has List count the jobs of all pages.
+	WithTotal bool `json:"with_total,omitempty"`
 
 	// Identity is sent only by a worker: the caller of the tool that asks, as the host has encoded it.
 	Identity string `json:"identity,omitempty"`
@@ -193,8 +195,15 @@ func (f *Failure) PublicText() string {
 
 // Page is a part of the list of jobs.
 type Page struct {
-	Jobs []Job  `json:"jobs"`
-	Next string `json:"next,omitempty"` // empty: this page is the last
+	Jobs  []Job  `json:"jobs"`
+	Next  string `json:"next,omitempty"`  // empty: this page is the last
+	Total *Total `json:"total,omitempty"` // only for Request.WithTotal
+}
+
+// Total is how many jobs fit a filter.
+type Total struct {
+	Jobs         int  `json:"jobs"`
+	IsLowerBound bool `json:"at_least,omitempty"` // counting has stopped early, so more may fit
 }
 
 // Count answers [CancelAll] and [RetryAll].

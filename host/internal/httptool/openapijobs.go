@@ -48,9 +48,14 @@ func submitJob() object {
 }
 
 func listJobs() object {
+	total := object{"type": "object", "title": "SnakepitJobTotal", "required": []string{"jobs"}, "properties": object{
+		"jobs":     described("integer", "How many jobs fit the filter, on all pages."),
+		"at_least": described("boolean", "Counting has stopped after 10,000 jobs were read, so more may fit."),
+	}}
 	page := object{"type": "object", "title": "SnakepitJobs", "required": []string{"jobs"}, "properties": object{
 		"jobs":   object{"type": "array", "items": refTo("SnakepitJob")},
 		"next":   described("string", "The value of after for the next page. The last page has none."),
+		"total":  total,
 		"paused": described("string", "Why no job starts; for operators."),
 	}}
 	return object{
@@ -58,6 +63,7 @@ func listJobs() object {
 		"parameters": append(jobFilter(),
 			inQuery("after", "The last page's next.", object{"type": "string"}),
 			inQuery("limit", "The size of a page, which has at most 1000 jobs. The default is 100.", object{"type": "integer", "minimum": 0}),
+			inQuery("total", "Also count the jobs of all pages.", object{"type": "boolean"}),
 		),
 		"responses": object{"200": object{"description": "A page.", "content": object{typeJSON: object{"schema": page}}}, "default": problemResponse()},
 	}

@@ -12,6 +12,7 @@ import (
 const (
 	defaultPage = 100
 	maxPage     = 1000
+	maxCounted  = 10_000
 )
 
 // filterOf narrows a request's filter to the jobs that its caller may see. The store is nil if no job can fit.
@@ -35,13 +36,22 @@ func (l *Layer) filterOf(ctx context.Context, r request) (jobstore.Store, jobsto
 
 func (l *Layer) list(ctx context.Context, r request) (jobwire.Page, error) {
 	store, filter, err := l.filterOf(ctx, r)
-	if store == nil {
-		return jobwire.Page{Jobs: []jobwire.Job{}}, err
+	page := jobwire.Page{Jobs: []jobwire.Job{}}
+	if store != nil {
+		page, err = store.List(ctx, filter, r.After, min(cmp.Or(max(r.Limit, 0), defaultPage), maxPage))
 	}
-	page, err := store.List(ctx, filter, r.After, min(cmp.Or(max(r.Limit, 0), defaultPage), maxPage))
 	for i, job := range page.Jobs {
 		page.Jobs[i] = l.view(r.caller, job)
 	}
+	if err != nil || !r.WithTotal {
+		return page, err
+	}
+	total := jobwire.Total{Jobs: len(page.Jobs)}
+	if isWhole := r.After == "" && page.Next == ""; store != nil && !isWhole {
+		total, err = store.Total(ctx, filter, maxCounted)
+		total.Jobs = max(total.Jobs, len(page.Jobs))
+	}
+	page.Total = &total
 	return page, err
 }
 

@@ -70,19 +70,13 @@ func (s *store) listByID(ctx context.Context, filter jobstore.Filter, cursor str
 	if !canMatch(filter) || !isStorable(cursor) {
 		return page, nil
 	}
-	var states []string
-	for _, part := range sections() {
-		for _, state := range part.statesOf(filter) {
-			states = append(states, "'"+string(state)+"'")
-		}
-	}
 	const unindexed = " || ''" // keeps the planner off a column's index
 	condition, args := conditionOf(filter, unindexed)
 	if cursor != "" {
 		condition, args = condition+` AND id COLLATE "C" > ?`, append(args, filter.Prefix+strings.TrimSuffix(cursor, "!"))
 	}
 	err := s.read(ctx, func(ctx context.Context, db statements) error {
-		jobs, err := db.jobs(ctx, "state"+unindexed+" IN ("+strings.Join(states, ",")+")"+condition+` ORDER BY id COLLATE "C" LIMIT ?`, append(args, limit)...)
+		jobs, err := db.jobs(ctx, "state"+unindexed+" IN ("+strings.Join(statesOf(filter), ",")+")"+condition+` ORDER BY id COLLATE "C" LIMIT ?`, append(args, limit)...)
 		for _, j := range jobs {
 			page.Jobs = append(page.Jobs, j.describe())
 		}
@@ -133,6 +127,16 @@ func (part section) statesOf(filter jobstore.Filter) []jobwire.State {
 	return slices.DeleteFunc(slices.Clone(part.states), func(state jobwire.State) bool {
 		return filter.State != "" && filter.State != job{state: state}.describe().State
 	})
+}
+
+// statesOf returns the states of all sections that a filter lets through, as literals of SQL.
+func statesOf(filter jobstore.Filter) (literals []string) {
+	for _, part := range sections() {
+		for _, state := range part.statesOf(filter) {
+			literals = append(literals, "'"+string(state)+"'")
+		}
+	}
+	return literals
 }
 
 func canMatch(filter jobstore.Filter) bool {

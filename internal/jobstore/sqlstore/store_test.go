@@ -49,6 +49,7 @@ func rules() map[string]func(*rig) {
 		"an early retry keeps the first run":      earlyRetryKeepsTheFirstRun,
 		"a later format is left alone":            laterFormatIsLeftAlone,
 		"a record has each attempt":               recordHasEachAttempt,
+		"a total agrees with the list":            totalAgreesWithTheList,
 		"a failed run is retried by itself":       failedRunIsRetriedBesideItsSchedule,
 		"a failed job outlasts its id":            failedJobOutlastsItsID,
 		"old records give way to new jobs":        oldRecordsGiveWayToNewJobs,
