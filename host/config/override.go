@@ -43,8 +43,12 @@ func Overridable() (names []string) {
 func ReadOverrides(pool string, knobs map[string]string) (map[string]string, error) {
 	r := &reader{table: newTable()}
 	read := map[string]string{}
+	hasWrongName := false
 	for _, name := range slices.Sorted(maps.Keys(knobs)) {
 		e, why := r.readOverride(pool, name, knobs[name])
+		if f, ok := r.table.find(name); !ok || !f.knob.CanOverride() {
+			hasWrongName = true
+		}
 		if why == "" {
 			if _, twice := read[e.knob.Name]; twice {
 				why = "it's set twice: it's another name of " + e.knob.Name
@@ -56,7 +60,10 @@ func ReadOverrides(pool string, knobs map[string]string) (map[string]string, err
 		}
 		read[e.knob.Name] = e.knob.format(e.value)
 	}
-	return read, overrideError(r.faults)
+	if hasWrongName {
+		return read, overrideError(r.faults)
+	}
+	return read, asError(r.faults)
 }
 
 // Canonical returns the table's name of a knob that is given by any of its names. For an unknown name the

@@ -25,19 +25,30 @@ func TestOverridesAreReadAsTheTableWritesThem(t *testing.T) {
 	}
 }
 
+func TestAWrongValueIsRefusedWithoutTheListOfKnobs(t *testing.T) {
+	t.Parallel()
+	for want, knobs := range map[string]map[string]string{
+		"pools.ml.pool_size: 0 is outside its range, 1 to 10000": {"pool_size": "0"},
+		"names no class": {"crash_barrier_error_types": ":text"},
+		"set twice":      {"queue_size": "1", "max_queue_size": "2"},
+	} {
+		_, err := config.ReadOverrides("ml", knobs)
+		if e := errdefs.Of(err); e == nil || e.Reason != errdefs.InvalidConfig || !strings.Contains(e.Message, want) || strings.Contains(e.Hint, "these can be set") {
+			t.Errorf("%v gives %#v", knobs, e)
+		}
+	}
+}
+
 func TestWhatCannotBeOverriddenIsRefusedWithWhatCan(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		knobs map[string]string
 		want  []string
 	}{
-		"a misspelt one":       {map[string]string{"pool_siz": "4"}, []string{"pools.ml.pool_siz: ", "did you mean pool_size?"}},
-		"the host's":           {map[string]string{"call_timeout": "4s"}, []string{"pools.ml.call_timeout: ", "each host's own"}},
-		"what workers are":     {map[string]string{"adapter": "x.py"}, []string{"pools.ml.adapter: ", "new workers"}},
-		"a value out of range": {map[string]string{"pool_size": "0"}, []string{"pools.ml.pool_size: 0 is outside its range"}},
-		"no class":             {map[string]string{"crash_barrier_error_types": ":text"}, []string{"names no class"}},
-		"one under two names":  {map[string]string{"queue_size": "1", "max_queue_size": "2"}, []string{"set twice"}},
-		"several":              {map[string]string{"a": "", "b": ""}, []string{"2 things are wrong", "pools.ml.a", "pools.ml.b"}},
+		"a misspelt one":   {map[string]string{"pool_siz": "4"}, []string{"pools.ml.pool_siz: ", "did you mean pool_size?"}},
+		"the host's":       {map[string]string{"call_timeout": "4s"}, []string{"pools.ml.call_timeout: ", "each host's own"}},
+		"what workers are": {map[string]string{"adapter": "x.py"}, []string{"pools.ml.adapter: ", "new workers"}},
+		"several":          {map[string]string{"a": "", "b": ""}, []string{"2 things are wrong", "pools.ml.a", "pools.ml.b"}},
 	} {
 		_, err := config.ReadOverrides("ml", tt.knobs)
 		e := errdefs.Of(err)
