@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -57,9 +58,9 @@ func (c *Call) countOutput(m driver.Message) {
 	}
 }
 
-// reportFailure passes the error of a failed call to Config.OnFailure.
+// reportFailure passes the error of a failed call to Config.OnFailure. Stored jobs report their own.
 func (c *Call) reportFailure(err error) {
-	if err != nil && c.host.cfg.OnFailure != nil {
+	if err != nil && c.host.cfg.OnFailure != nil && !jobs.IsRunID(c.id) {
 		c.host.cfg.OnFailure(c.where(), err)
 	}
 }

@@ -19,7 +19,7 @@ func (h *Host) UseStoredJobs(stored jobs.Stored) jobs.Lookups {
 	return jobs.Lookups{
 		Target: h.findTarget, Session: h.cfg.Registry.Session, Shares: h.jobShares,
 		OwnTools: func() []driver.OfferedTool { return h.ownTools("") }, OthersTools: h.othersTools,
-		KnowsCall: h.callIDs.Knows, MarkDelivered: h.callIDs.MarkDelivered, Reserve: h.callIDs.Reserve,
+		KnowsCall: h.callIDs.Knows, MarkDelivered: h.callIDs.MarkDelivered, Reserve: h.callIDs.Reserve, OnFailure: h.cfg.OnFailure,
 	}
 }
 

@@ -17,6 +17,7 @@ const (
 	keptErrors = 200
 	keptLines  = 1000
 	maxName    = 256
+	maxCall    = 2 * maxName // a job's id has a prefix here
 	maxMessage = 2 << 10
 	maxTrace   = 8 << 10
 )
@@ -41,22 +42,25 @@ type entry struct {
 	at                      time.Time
 	level                   hclog.Level
 	reason, message, detail string
+	traceback               string // detail, if that is a traceback
 }
 
-// AddFailure remembers a failed call. An error that repeats takes one place, so that an overload doesn't
-// push the other errors out.
+// AddFailure remembers a failed call. An error that repeats with the same traceback takes one place, so that an
+// overload doesn't push the other errors out.
 func (j *Journal) AddFailure(where errdefs.Where, err error) {
 	failure := errdefs.Of(err)
-	detail := failure.Hint
+	var traceback string
 	if failure.Exception != nil {
-		detail = cmp.Or(failure.Exception.Traceback, detail)
+		traceback = j.clean("", failure.Exception.Traceback, maxTrace)
 	}
-	for _, name := range []*string{&where.Pool, &where.Tool, &where.Session, &where.Call} {
+	for _, name := range []*string{&where.Pool, &where.Tool, &where.Session} {
 		*name = shorten(*name, maxName)
 	}
+	where.Call = shorten(where.Call, maxCall)
 	e := &entry{
 		Where: where, count: 1, at: time.Now(), reason: shorten(string(failure.Reason), maxName),
-		message: j.clean("", failure.Message, maxMessage), detail: j.clean("", detail, maxTrace),
+		message: j.clean("", failure.Message, maxMessage), traceback: traceback,
+		detail: cmp.Or(traceback, j.clean("", failure.Hint, maxTrace)),
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -70,7 +74,7 @@ func (j *Journal) AddFailure(where errdefs.Where, err error) {
 }
 
 func (e *entry) repeats(other *entry) bool {
-	return e.message == other.message && e.reason == other.reason && e.Tool == other.Tool && e.Pool == other.Pool
+	return e.message == other.message && e.reason == other.reason && e.Tool == other.Tool && e.Pool == other.Pool && e.traceback == other.traceback
 }
 
 func (j *Journal) addLine(e *entry) {

@@ -42,6 +42,33 @@ func TestAFloodPushesOutNeitherOtherErrorsNorWarnings(t *testing.T) {
 	}
 }
 
+func TestTheSameErrorFromTwoPlacesKeepsBothTracebacks(t *testing.T) {
+	t.Parallel()
+	j := newJournal()
+	for _, place := range []string{"line 3", "line 9", "line 3"} {
+		j.AddFailure(errdefs.Where{}, &errdefs.Error{Message: "KeyError: 'a'", Exception: &errdefs.Exception{Traceback: place}})
+	}
+	for _, hint := range []string{"3 calls wait", "4 calls wait"} {
+		j.AddFailure(errdefs.Where{}, &errdefs.Error{Message: "full", Hint: hint})
+	}
+	got := j.recentErrors()
+	if len(got) != 3 || got[0].detail != "line 9" || got[1].detail != "line 3" || got[1].count != 2 || got[2].count != 2 {
+		t.Errorf("the errors: %v", newest(got, nil))
+	}
+}
+
+func TestASearchCanAskForAFieldsWholeValue(t *testing.T) {
+	t.Parallel()
+	j := newJournal()
+	log := j.Tee(hclog.NewNullLogger())
+	log.Info("first", "job", "a", "tool", "t")
+	log.Info("last", "tool", "t", "job", "a")
+	log.Info("another", "job", "ab")
+	if got := newest(j.recentLines(), &snakepitv1.ActivityReadRequest{Search: "job=a "}); len(got) != 2 || got[0].GetMessage() != "last" {
+		t.Errorf("the search finds %v", got)
+	}
+}
+
 func TestErrorsAreBoundedAndHideSecrets(t *testing.T) {
 	t.Parallel()
 	j, long := newJournal(), strings.Repeat("€", 1000)

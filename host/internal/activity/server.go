@@ -105,12 +105,13 @@ func toolsOf(engine *host.Host, req *snakepitv1.ActivityReadRequest) (all []*sna
 	return all
 }
 
-// newest returns the last entries that fit the request's pools and search, newest first.
+// newest returns the last entries that fit the request's pools and search, newest first. Each field of a line
+// ends with a space, so that a search for "job=a " doesn't find job=ab.
 func newest(all []*entry, req *snakepitv1.ActivityReadRequest) (found []*snakepitv1.ActivityEntry) {
 	search := strings.ToLower(req.GetSearch())
 	fits := func(text string) bool { return strings.Contains(strings.ToLower(text), search) }
 	for _, e := range slices.Backward(all) {
-		texts := []string{e.Pool, e.Worker, e.Tool, e.Session, e.Call, e.reason, e.message, e.detail}
+		texts := []string{e.Pool, e.Worker, e.Tool, e.Session, e.Call, e.reason, e.message, e.detail + " "}
 		if len(found) < maxEntries && allows(req.GetPools(), e.Pool) && slices.ContainsFunc(texts, fits) {
 			found = append(found, entryToWire(e))
 		}

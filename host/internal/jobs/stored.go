@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // runPrefix begins the ids of the calls that stored jobs make. No token's name has a parenthesis.
@@ -54,6 +55,8 @@ type Lookups struct {
 	Shares func() map[string]Share
 	// OwnTools lists the tools of this node, and OthersTools those of the other live nodes.
 	OwnTools, OthersTools func() []driver.OfferedTool
+	// OnFailure is host.Config.OnFailure, and may be nil. The engine leaves the attempts of jobs to their layer, which knows the jobs' ids.
+	OnFailure func(errdefs.Where, error)
 	// These are methods of callids.Table.
 	KnowsCall, MarkDelivered func(id string) bool
 	Reserve                  func(ctx context.Context, id string, most time.Duration) (isFree bool, undo func(), err error)

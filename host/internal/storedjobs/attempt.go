@@ -55,8 +55,17 @@ func (l *Layer) attempt(ctx context.Context, run jobstore.Run) jobstore.Outcome 
 			e.Hint = "an attempt has the timeout of the job's plan, or else stream_timeout, unless its tool has a shorter one"
 		}
 		o.Err = &e
+		l.reportFailure(run.Job, o)
 	}
 	return o
+}
+
+// reportFailure names the job in the place of the call, so that the web page can link to it.
+func (l *Layer) reportFailure(job jobwire.Job, o jobstore.Outcome) {
+	if l.lookups.OnFailure != nil && o.Verdict != jobstore.NotBegun && o.Verdict != jobstore.Undecided {
+		where := errdefs.Where{Node: o.Node, Pool: job.Pool, Worker: o.Worker, Session: job.Session, Tool: job.Tool, Call: jobs.RunID(job.ID)}
+		l.lookups.OnFailure(where, o.Err)
+	}
 }
 
 // release is jobstore.Config.Release. If it fails, the call's id and result stay until result_ttl.

@@ -212,7 +212,10 @@ func failureOf(err error) *jobwire.Failure {
 // shorten cuts a text that each look at a job reads.
 func shorten(text string) string {
 	const most = 500
-	return strings.ToValidUTF8(text[:min(len(text), most)], "")
+	if len(text) > most {
+		text = text[:most-len("…")] + "…"
+	}
+	return strings.ToValidUTF8(text, "")
 }
 
 // isStorable reports whether PostgreSQL takes a text. Any other would fail the whole transaction.
