@@ -16,7 +16,9 @@ import (
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // diskReserve is the room that new jobs leave to the registry, and to the outcomes of stored jobs.
@@ -71,16 +73,24 @@ func (h *Host) reloadBesideJobs(ctx context.Context, pool string, opts host.Relo
 		}
 	}
 	err := h.reloadPool(ctx, pool, host.ReloadOptions{Progress: tell})
+	last.Worker, last.Warning = "", h.warnOfMisfits(ctx, pool, before)
+	if last.Warning != "" {
+		tell(last)
+	}
+	return err
+}
+
+// warnOfMisfits logs and returns the misfits of a pool that had some tools before a reload.
+func (h *Host) warnOfMisfits(ctx context.Context, pool string, before []driver.OfferedTool) string {
 	var after []driver.Tool
 	for _, t := range h.engine.Tools(pool) {
 		after = append(after, t.Tool)
 	}
-	last.Worker, last.Warning = "", h.misfits(ctx, pool, before, after)
-	if last.Warning != "" {
-		h.logger.Error(last.Warning)
-		tell(last)
+	text := h.misfits(ctx, pool, before, after)
+	if text != "" {
+		h.logger.Error(text)
 	}
-	return err
+	return text
 }
 
 // mayStartJobs is false until Start returns, and once this host or node hands its work on.
@@ -146,10 +156,20 @@ func (h *Host) leaveRunningJobs(ctx context.Context, overdue time.Time) {
 	}
 }
 
-func (h *Host) auditJobs(ctx context.Context, action, caller string, err error) {
-	var target rpc.Target
-	if caller != "" {
-		target.Tokens = []string{caller}
+func (h *Host) auditJobs(ctx context.Context, action string, r jobwire.Request, err error) {
+	target := rpc.Target{Session: names.Cut(r.Session), Jobs: map[string]string{}}
+	for name, value := range map[string]string{"state": string(r.State), "tool": r.Tool, "prefix": r.Prefix} {
+		if value != "" {
+			target.Jobs[name] = names.Cut(value)
+		}
+	}
+	for name, at := range map[string]int64{"since": r.Since, "until": r.Until} {
+		if at != 0 {
+			target.Jobs[name] = jobwire.Time(at).UTC().Format(time.RFC3339)
+		}
+	}
+	if r.Caller != "" {
+		target.Tokens = []string{names.Cut(r.Caller)}
 	}
 	h.audit(ctx, action, target, err)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/exec"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/events"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -56,20 +58,31 @@ func (h *Host) ReloadConfig(ctx context.Context) (config.Reload, error) {
 	h.logWarnings(next.loaded.Warnings)
 	out := config.Reload{Changes: h.changes(next), Warnings: next.loaded.Warnings}
 	h.applyLogPolicy(next)
+	toolsBefore := map[string][]driver.OfferedTool{}
+	for _, pool := range h.poolNames() {
+		toolsBefore[pool] = h.engine.Tools(pool)
+	}
 	done, err := h.engine.Reconfigure(ctx, next.pools)
 	if err != nil {
 		return config.Reload{}, err
 	}
 	for _, c := range done {
-		if c.Warning != "" {
-			out.Warnings = append(slices.Clip(out.Warnings), config.Warning{Origin: config.Origin{Kind: config.FromDefault}, Text: c.Warning})
-		}
+		addWarning(&out, c.Warning)
 	}
 	next.pools = h.reloadPools(ctx, next, &out)
+	for _, pool := range slices.Sorted(maps.Keys(toolsBefore)) {
+		addWarning(&out, h.warnOfMisfits(ctx, pool, toolsBefore[pool]))
+	}
 	out.Failures = append(out.Failures, h.applyReload(next, done)...)
 	h.logChanges(out.Changes)
 	h.telemetry.Emit(events.Event{Kind: events.ConfigReloaded, Detail: fmt.Sprintf("changed knobs: %d", len(out.Changes))})
 	return out, nil
+}
+
+func addWarning(to *config.Reload, text string) {
+	if text != "" {
+		to.Warnings = append(slices.Clip(to.Warnings), config.Warning{Origin: config.Origin{Kind: config.FromDefault}, Text: text})
+	}
 }
 
 // changes returns the knobs that differ from the settings in force. Knobs that need a

@@ -32,6 +32,8 @@ type Target struct {
 	Tokens  []string `json:"tokens,omitempty"` // their names
 	Role    string   `json:"role,omitempty"`   // of a new token
 	Force   bool     `json:"force,omitempty"`  // a session's calls are cancelled
+
+	Jobs map[string]string `json:"jobs,omitempty"` // the rest of a filter of jobs
 }
 
 func targetOf(req any) (t Target) {

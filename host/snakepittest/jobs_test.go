@@ -176,9 +176,11 @@ func TestBadSubmissionIsRefused(t *testing.T) {
 		_, err := snakepit.Submit(h.t.Context(), h, "nothing", nil, snakepit.Plan{})
 		h.want(err, errdefs.ToolNotFound)
 		for _, plan := range []snakepit.Plan{{Every: time.Millisecond}, {Attempts: 2}, {Zone: "UTC"}, {Timeout: -time.Second}, {At: time.Now(), After: time.Hour}} {
-			_, err = snakepit.Submit(h.t.Context(), h, "note", nil, plan)
+			_, err = snakepit.Submit(h.t.Context(), h, "note", note{}, plan)
 			h.want(err, errdefs.InvalidArguments)
 		}
+		_, err = snakepit.Submit(h.t.Context(), h, "note", map[string]string{"text": "a", "txet": "b"}, snakepit.Plan{})
+		h.want(err, errdefs.InvalidArguments)
 		_, err = snakepit.FindJob(h.t.Context(), h, "a")
 		h.want(err, errdefs.CallNotFound)
 	})

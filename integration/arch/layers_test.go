@@ -47,8 +47,8 @@ func layers() []layer {
 			name: "assembly", uses: []string{"wire", "contracts", "engine", "backends", "doors"},
 			folders: []string{
 				"host/embed", "host/snakepittest", "host/telemetry", "host/watch", "host/internal/datadir",
-				"host/internal/deploy", "host/internal/formation", "host/internal/node", "host/internal/storedjobs", "host/internal/takeover",
-				"internal/joining", "internal/otelenv", "internal/pack",
+				"host/internal/deploy", "host/internal/formation", "host/internal/jobargs", "host/internal/node", "host/internal/storedjobs",
+				"host/internal/takeover", "internal/joining", "internal/otelenv", "internal/pack",
 			},
 		},
 		{

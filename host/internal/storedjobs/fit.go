@@ -1,16 +1,14 @@
 package storedjobs
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
 
-	"github.com/vmihailenco/msgpack/v5"
-
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobargs"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -23,10 +21,10 @@ const maxKnownSchemas = 1000
 // schemas keeps a submission from reading its tool's schema again.
 type schemas struct {
 	mu   sync.Mutex // guards read
-	read map[string]parameters
+	read map[string]jobargs.Parameters
 }
 
-func (s *schemas) parametersOf(schema string) parameters {
+func (s *schemas) parametersOf(schema string) jobargs.Parameters {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p, isKnown := s.read[schema]
@@ -34,32 +32,10 @@ func (s *schemas) parametersOf(schema string) parameters {
 		return p
 	}
 	if s.read == nil || len(s.read) >= maxKnownSchemas {
-		s.read = map[string]parameters{}
+		s.read = map[string]jobargs.Parameters{}
 	}
-	s.read[schema] = parametersOf(schema)
+	s.read[schema] = jobargs.ParametersOf(schema)
 	return s.read[schema]
-}
-
-// checkNames checks the names of arguments that checkValues has accepted.
-func checkNames(p parameters, args []byte) error {
-	rest := bytes.NewReader(args)
-	decoder := msgpack.NewDecoder(rest)
-	pairs, err := decoder.DecodeMapLen()
-	var given []string
-	for ; pairs > 0 && err == nil; pairs-- {
-		var name string
-		name, err = decoder.DecodeString()
-		given = append(given, name)
-		for left := 1; left > 0 && err == nil; left-- {
-			var inner int
-			inner, err = skipHead(decoder, rest)
-			left += inner
-		}
-	}
-	if err != nil {
-		return errdefs.New(errdefs.InvalidArguments, "the names of a job's arguments are strings")
-	}
-	return p.check(given)
 }
 
 // Misfits names the waiting jobs that fit a pool's tools before a change, and not those after it; empty: there are none.
@@ -70,15 +46,15 @@ func (l *Layer) Misfits(ctx context.Context, pool string, before []driver.Offere
 		i := slices.IndexFunc(after, func(t driver.Tool) bool { return t.Name == was.Name })
 		check := func([]byte) error { return errdefs.New(errdefs.ToolNotFound, "the tool is gone") }
 		if i >= 0 {
-			now, earlier := parametersOf(after[i].InputSchema), parametersOf(was.InputSchema)
-			if now.takesAllOf(earlier) {
+			now, earlier := jobargs.ParametersOf(after[i].InputSchema), jobargs.ParametersOf(was.InputSchema)
+			if now.TakesAllOf(earlier) {
 				continue
 			}
 			check = func(args []byte) error {
-				if checkNames(earlier, args) != nil {
+				if earlier.Check(args) != nil {
 					return nil //nolint:nilerr // The change isn't what makes it fail.
 				}
-				return checkNames(now, args)
+				return now.Check(args)
 			}
 		}
 		some, err := l.misfitsOf(ctx, pool, was.Name, check)

@@ -50,8 +50,8 @@ type Config struct {
 	Issuer string // of the JWTs that the host accepts; empty: none
 	// CheckRoom fails with disk_full if the data directory should take no more bytes.
 	CheckRoom func(bytes int) error
-	// Audit records what an operator has asked for. caller is the caller whose jobs it concerns; empty: all.
-	Audit func(ctx context.Context, action, caller string, err error)
+	// Audit records what an operator has asked for.
+	Audit func(ctx context.Context, action string, r jobwire.Request, err error)
 	// Timeout bounds an attempt whose plan has no timeout.
 	Timeout time.Duration
 	// IDsLast is for how long the engine knows that a call with an id has begun; zero: a crash makes it forget.

@@ -92,3 +92,41 @@ func TestWrongNamesAreRefusedAtOnceAndAReloadNamesTheJobsThatNoLongerFit(t *test
 	}
 	r.submit(r, "tick", args{"count": []int{1}}, later, snakepit.CallID("old"))
 }
+
+func TestReloadOfTheConfigurationNamesTheJobsThatNoLongerFit(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "pool_size=1")
+	r.declare("", "count: int")
+	r.cfg.File = filepath.Join(r.notes, "snakepit.yaml")
+	r.must(os.WriteFile(r.cfg.File, []byte("env: {A: one}"), 0o600))
+	r.submit(r.start(), "tick", args{"count": 1}, snakepit.Plan{After: time.Hour}, snakepit.CallID("old"))
+	r.declare("", "total: int = 0")
+	r.must(os.WriteFile(r.cfg.File, []byte("env: {A: two}"), 0o600))
+	done, err := r.ReloadConfig(t.Context())
+	if err != nil || len(done.Warnings) != 1 || !strings.Contains(done.Warnings[0].Text, `"old" of tick`) {
+		t.Errorf("the reload says %v, %v", done.Warnings, err)
+	}
+}
+
+func TestHostThatSkipsSchedulesNeitherRunsNorRemovesOne(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "pool_size=1")
+	r.declare(`every="1s"`, "")
+	r.start().awaitSchedule("it's stored", func(*snakepit.Job) bool { return true })
+	r.must(r.Close())
+	r.cfg.SkipSchedules = true
+	before := r.start().awaitSchedule("it's still stored", func(*snakepit.Job) bool { return true })
+	r.wantText(r.submit(r, "tick", nil, snakepit.Plan{After: 2 * time.Second}), "tock")
+	r.awaitSchedule("it's as it was", func(j *snakepit.Job) bool { return j.State == snakepit.JobQueued && j.Due.Equal(before.Due) })
+}
+
+func TestAuditLogHasTheFilterOfAChange(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "pool_size=1").start()
+	_, err := snakepit.CancelJobs(t.Context(), r, snakepit.JobFilter{Tool: "tick", Since: time.Unix(60, 0)})
+	r.must(err)
+	text, err := os.ReadFile(filepath.Join(r.cfg.DataDir, "audit.log"))
+	if !strings.Contains(string(text), `"jobs":{"since":"1970-01-01T00:01:00Z","tool":"tick"}`) {
+		t.Errorf("the audit log has %s, %v", text, err)
+	}
+}

@@ -109,7 +109,7 @@ func (l *Layer) act(ctx context.Context, r request) (any, error) {
 func (l *Layer) audited(ctx context.Context, r request, action string, act func(context.Context, request) (any, error)) (any, error) {
 	answer, err := act(ctx, r)
 	if r.principal.Has(access.Operate) {
-		l.cfg.Audit(ctx, action, names.Cut(r.Caller), err)
+		l.cfg.Audit(ctx, action, r.Request, err)
 	}
 	return answer, err
 }

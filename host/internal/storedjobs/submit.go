@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobargs"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
@@ -95,10 +96,12 @@ func (l *Layer) check(ctx context.Context, r request) (n jobstore.New, err error
 	if err != nil {
 		return n, err
 	}
+	var parameters jobargs.Parameters // A host tool checks the names itself.
 	if target.Pool != "" {
-		if err := checkNames(l.schemas.parametersOf(target.InputSchema), call.Call.Args); err != nil {
-			return n, err
-		}
+		parameters = l.schemas.parametersOf(target.InputSchema)
+	}
+	if err := parameters.Check(call.Call.Args); err != nil {
+		return n, err
 	}
 	call.Call.Pool, call.Call.Idempotent = target.Pool, call.Call.Idempotent || target.Idempotent
 	n = jobstore.New{
@@ -147,7 +150,7 @@ func (l *Layer) admit(r request) (storedCall, error) {
 	if r.worker != nil { // With a pool's name, no host tool is found, so the knob host_tools holds.
 		call.Call.Pool = cmp.Or(call.Call.Pool, r.worker.pool)
 	}
-	return call, cmp.Or(jobwire.CheckArguments(call.Call.Args), checkValues(call.Call.Args))
+	return call, jobwire.CheckArguments(call.Call.Args)
 }
 
 // withTrace adds the metadata of the request that has carried a job, as far as the limit allows.

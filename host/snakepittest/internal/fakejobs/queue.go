@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/jobargs"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -152,6 +153,9 @@ func (q *Queue) newJob(id string, s jobwire.Submission) (*job, error) {
 		return nil, errdefs.New(errdefs.ToolNotFound, "no tool %q is served", s.Tool)
 	case tools[i].InputStream != "":
 		return nil, errdefs.New(errdefs.InvalidArguments, "tool %s takes a stream, so it can't be a job", s.Tool)
+	}
+	if err := jobargs.ParametersOf(tools[i].InputSchema).Check(s.Args); err != nil && tools[i].Pool != "" {
+		return nil, err
 	}
 	s.Pool, s.Idempotent = tools[i].Pool, s.Idempotent || tools[i].Idempotent
 	if err := s.CheckPlan(time.Now().UnixMicro()); err != nil {

@@ -1,4 +1,4 @@
-package storedjobs
+package jobargs
 
 import (
 	"strings"
@@ -27,7 +27,7 @@ func TestParametersRefuseUnknownAndMissingNames(t *testing.T) {
 		{loosely, "m", true},
 		{"", "m", true},
 	} {
-		if err := parametersOf(c.schema).check(strings.Fields(c.given)); (err == nil) != c.fits {
+		if err := ParametersOf(c.schema).checkNames(strings.Fields(c.given)); (err == nil) != c.fits {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
@@ -47,7 +47,7 @@ func TestParametersKnowWhetherTheyTakeAllEarlierCalls(t *testing.T) {
 		{closed, narrow, false},
 		{loosely, open, false},
 	} {
-		if got := parametersOf(c.after).takesAllOf(parametersOf(c.before)); got != c.takesAll {
+		if got := ParametersOf(c.after).TakesAllOf(ParametersOf(c.before)); got != c.takesAll {
 			t.Errorf("%+v", c)
 		}
 	}

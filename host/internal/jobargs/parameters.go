@@ -1,4 +1,4 @@
-package storedjobs
+package jobargs
 
 import (
 	"cmp"
@@ -11,15 +11,15 @@ import (
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
-// parameters are the names that a tool takes. The zero value takes any.
-type parameters struct {
+// Parameters are the names that a tool takes. The zero value takes any.
+type Parameters struct {
 	keys     map[string]string // the schema's name for each name that a caller may use
 	required []string
 	isClosed bool
 }
 
-// parametersOf reads an input schema. One that doesn't speak of further properties only describes its tool, and binds nobody.
-func parametersOf(inputSchema string) parameters {
+// ParametersOf reads an input schema. One that doesn't speak of further properties only describes its tool, and binds nobody.
+func ParametersOf(inputSchema string) Parameters {
 	var schema struct {
 		Properties map[string]json.RawMessage `json:"properties"`
 		Required   []string                   `json:"required"`
@@ -29,9 +29,9 @@ func parametersOf(inputSchema string) parameters {
 		} `json:"x-snakepit"`
 	}
 	if json.Unmarshal([]byte(inputSchema), &schema) != nil || schema.Further == nil {
-		return parameters{}
+		return Parameters{}
 	}
-	p := parameters{keys: map[string]string{}, required: schema.Required, isClosed: schema.Further == false}
+	p := Parameters{keys: map[string]string{}, required: schema.Required, isClosed: schema.Further == false}
 	maps.Copy(p.keys, schema.Hints.Synonyms)
 	for name := range schema.Properties {
 		p.keys[name] = name
@@ -39,8 +39,16 @@ func parametersOf(inputSchema string) parameters {
 	return p
 }
 
-// check refuses arguments that have an unknown name, or lack a required one.
-func (p parameters) check(given []string) error {
+// Check refuses encoded arguments that can't be stored, have an unknown name, or lack a required one.
+func (p Parameters) Check(args []byte) error {
+	given, err := namesOf(args)
+	if err != nil {
+		return err
+	}
+	return p.checkNames(given)
+}
+
+func (p Parameters) checkNames(given []string) error {
 	for _, name := range given {
 		if p.isClosed && p.keys[name] == "" {
 			e := errdefs.New(errdefs.InvalidArguments, "the tool has no argument %q", names.Cut(name))
@@ -58,8 +66,8 @@ func (p parameters) check(given []string) error {
 	return nil
 }
 
-// takesAllOf reports whether each call that fits other parameters fits these too.
-func (p parameters) takesAllOf(other parameters) bool {
+// TakesAllOf reports whether each call that fits other parameters fits these too.
+func (p Parameters) TakesAllOf(other Parameters) bool {
 	for name, key := range other.keys {
 		if p.keys[name] != key && (p.isClosed || slices.Contains(p.required, key)) {
 			return false

@@ -1,4 +1,4 @@
-package storedjobs
+package jobargs
 
 import (
 	"bytes"
@@ -16,23 +16,28 @@ const (
 	extShared                              = 22
 )
 
-// checkValues refuses arguments that aren't one map, or that refer to a buffer in their caller's memory.
-func checkValues(args []byte) error {
+// namesOf refuses arguments that aren't one map with names, or that refer to a buffer in their caller's memory.
+func namesOf(args []byte) (given []string, err error) {
 	rest := bytes.NewReader(args)
 	decoder := msgpack.NewDecoder(rest)
 	pairs, err := decoder.DecodeMapLen()
-	for left := 2 * pairs; left > 0 && err == nil; left-- {
-		var inner int
-		inner, err = skipHead(decoder, rest)
-		left += inner
+	for len(given) < pairs && err == nil {
+		var name string
+		name, err = decoder.DecodeString()
+		given = append(given, name)
+		for left := 1; left > 0 && err == nil; left-- {
+			var inner int
+			inner, err = skipHead(decoder, rest)
+			left += inner
+		}
 	}
 	if errdefs.ReasonOf(err) == errdefs.InvalidArguments {
-		return err
+		return nil, err
 	}
 	if err != nil || pairs < 0 || rest.Len() > 0 {
-		return errdefs.New(errdefs.InvalidArguments, "the job's arguments aren't a map")
+		return nil, errdefs.New(errdefs.InvalidArguments, "the job's arguments aren't a map with names")
 	}
-	return nil
+	return given, nil
 }
 
 // skipHead reads up to the values that the next value holds, and counts them.

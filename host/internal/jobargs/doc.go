@@ -1,0 +1,4 @@
+// Package jobargs checks the arguments of a job against its tool's parameters, without decoding their values.
+//
+// This package is internal to Snakepit.
+package jobargs
