@@ -6,7 +6,7 @@
 // A tool's form has a field for each parameter: a text, a number, a choice, a file picker, or JSON. In the
 // JSON of a class with files inside, "@notes.txt" stands for the chosen file of that name. An optional field
 // that is left empty isn't sent. An example comes from Field(examples=…), the default or the type. Ctrl+Enter
-// runs the tool.
+// runs the tool, unless it's running.
 //
 // # Results
 //
@@ -20,6 +20,16 @@
 // The page shows 100,000 characters and 200 files or outputs of a result, 1,000,000 characters of a stream's
 // text, and the first 200 and the newest of other chunks. "Save as JSON" has the rest, up to 128 MiB of a
 // stream.
+//
+// # Addresses
+//
+// The fragment names the view, and its query holds the search and the filters: #jobs?state=failed&tool=index,
+// #jobs?id=ID for a record, and #logs?job=ID. See address.js.
+//
+// # Requests
+//
+// Each view asks the host every two seconds. A request fails after ten seconds of silence, except for a tool's run
+// and an action. An action asks first, keeps a refusal in its dialog, and reports what the host has answered.
 //
 // Its exported names stay for the releases' sake, and none are added.
 //

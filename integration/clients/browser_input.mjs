@@ -195,7 +195,7 @@ test("a dialog keeps its value through a refresh and a late stack, and gives the
   await refresh("1 of 2 ready");
   assert.equal(await page.getByLabel("Workers", { exact: true }).inputValue(), "7");
   assert.ok(await hasFocus(page.getByLabel("Workers", { exact: true })));
-  await role("button", "Cancel").press("Enter");
+  await role("button", "Go back").press("Enter");
   await page.locator("dialog").waitFor({ state: "detached" });
   assert.ok(await hasFocus(role("button", "Resize default")));
 });
@@ -315,6 +315,7 @@ test("fields read numbers as people write them, and refuse broken JSON", async (
     const sent = page.waitForRequest(/tools\/add$/);
     await role("button", "Run").press("Enter");
     assert.equal((await sent).postData(), `{"${name}": ${json}}`);
+    await see("refused: /v1/tools/add");
     await field(name).fill("");
   }
   for (const broken of ['{"a":1,}', " [1, 2"]) {
@@ -334,6 +335,76 @@ test("the long integers of a schema keep their digits", async (t) => {
   const sent = page.waitForRequest(/tools\/add$/);
   await role("button", "Run").press("Enter");
   assert.equal((await sent).postData(), '{"n": 9007199254740993, "choice": 9007199254740993}');
+});
+
+test("Run starts one call, on a double click and while a call runs", async (t) => {
+  let calls = 0;
+  const host = await open(t, "tools", { "/v1/tools/add": (response) => response.end(`{"chunk":"call ${++calls}"}\n{"done":{}}\n`) });
+  await role("button", "Run").hover();
+  for (const clickCount of [1, 2]) { // the tool ends between the two clicks
+    await page.mouse.down({ clickCount });
+    await page.mouse.up({ clickCount });
+    await see("Done in");
+  }
+  const running = host.hold("/v1/tools/add");
+  await role("button", "Run").press("Enter");
+  await running.asked;
+  await role("button", "Run").press("Enter");
+  running.release();
+  await see("Done in");
+  assert.deepEqual([calls, await shownTexts()], [2, ["call 2"]]);
+});
+
+test("a tool's form outlasts a login that ends just before its run", async (t) => {
+  const unknown = (response) => response.writeHead(401).end(JSON.stringify({ status: 401, reason: "unauthenticated", detail: "the request has no token" }));
+  const host = await open(t, "tools", { "/login": { key: "k" } });
+  const me = host.answers["/v1/whoami"];
+  await page.getByLabel(/^a /).fill("41");
+  host.answers["/v1/tools/add"] = (response) => {
+    host.answers["/v1/whoami"] = unknown;
+    unknown(response);
+  };
+  await role("button", "Run").press("Enter");
+  await page.getByLabel("Token").fill("spk_right");
+  assert.equal(await role("button", "Sign out").count(), 0);
+  host.answers["/v1/whoami"] = me;
+  await role("button", "Sign in").press("Enter");
+  assert.equal(await page.getByLabel(/^a /).inputValue(), "41");
+  assert.match(await page.locator("main").innerText(), /The tool hasn't run, because the host refused your login\.\n/);
+});
+
+const job = (id, more) => ({ id, state: "queued", tool: "add", created_at: "2020-01-01T00:00:00Z", due_at: "2020-01-01T00:00:00Z", attempt: 0, attempts: 1, ...more });
+
+test("a record with 10,000 needs stays small, and is read again only when its job changes", async (t) => {
+  let reads = 0;
+  const waiting = (done) => job("sum", { needs: 10_000, progress: { done, total: 10_000, message: "" } });
+  const host = await open(t, "jobs?id=sum", {
+    "/v1/jobs": { jobs: [waiting(1)] },
+    "/v1/jobs/sum/record": (response) => response.end(JSON.stringify({ ...host.answers["/v1/jobs"].jobs[0], history: [], needed: range(10_000, (i) => `p${i}`), arguments: { reads: ++reads } })),
+  });
+  await see("1–50 of 10,000");
+  assert.ok(await page.locator("main *").count() < 300);
+  host.answers["/v1/jobs"] = { jobs: [waiting(2)] };
+  await refresh("2 of 10,000 have ended");
+  assert.equal(reads, 1);
+  host.answers["/v1/jobs"] = { jobs: [job("sum", { needs: 10_000, state: "running" })] };
+  await refresh('"reads": 2');
+});
+
+test("a total that has stopped early says so, and a name that a browser would resolve is never sent", async (t) => {
+  await open(t, "jobs", { "/v1/jobs": { jobs: [job("..")], next: "x", total: { jobs: 10_000, at_least: true } } });
+  await see("At least 10,000 jobs");
+  await role("button", "Cancel job ..").press("Enter");
+  await role("button", "Cancel job").press("Enter");
+  await see("A browser can't ask for the name");
+});
+
+test("a search outlasts a reload", async (t) => {
+  await open(t, "overview");
+  await role("searchbox", "Search workers").fill("w2");
+  await page.reload();
+  await role("button", "Kill w2").waitFor();
+  assert.deepEqual(await page.getByRole("rowheader").allTextContents(), ["default", "w2"]);
 });
 
 test("a login that the next node doesn't know is explained", async (t) => {

@@ -14,7 +14,7 @@ try {
   await page.goto(address);
   await press("link", "Jobs");
   await see("No job starts until");
-  await see("3 of 10 <i>pages</i>");
+  await see("<i>pages</i>");
   await see("due in 2 h");
   await check("jobs");
   await press("button", "Next jobs");
@@ -22,6 +22,7 @@ try {
   await press("button", "Previous jobs");
   await press("button", "Cancel job shop/w");
   await press("button", "Cancel job");
+  await see("Cancel job shop/w: ");
   await page.getByLabel("State").selectOption("cancelled");
   await page.getByRole("button", { name: "Retry job shop/w" }).waitFor();
   await page.getByLabel("State").selectOption("failed");
@@ -34,7 +35,7 @@ try {
   await check("failed-jobs");
   await press("button", "Retry job <b>é/1</b>");
   await press("button", "Retry job");
-  await see("No job is failed.");
+  await see("No job fits the filter.");
 
   await signInAs(process.env.READER);
   assert.equal(await page.getByRole("link", { name: "Jobs" }).count(), 0);

@@ -8,7 +8,7 @@ export const [executablePath, address] = process.argv.slice(2);
 export const { origin } = new URL(address);
 export const pictures = process.env.SNAKEPIT_TEST_SCREENSHOTS;
 export const browser = await chromium.launch({ executablePath, args: ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"] });
-export const page = await browser.newPage({ viewport: { width: 1280, height: 820 } });
+export const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
 page.setDefaultTimeout(60_000);
 export const faults = [];
 page.on("pageerror", (e) => faults.push(e.message));

@@ -1,16 +1,18 @@
 // The views of what all nodes have done: figures by tool, recent errors and logs.
 
+import { address, amend, queryOf } from "./address.js";
 import { get } from "./api.js";
 import { badge, card, h, more, pre, warning } from "./dom.js";
-import { count, span, sum } from "./format.js";
-import { PagedTable, refresh, searchBox } from "./lists.js";
+import { count, moment, span, sum } from "./format.js";
+import { jobLines } from "./joblogs.js";
+import { jobLink } from "./jobparts.js";
+import { currentSearch, keptSearchBox, PagedTable, refresh } from "./lists.js";
 
 const MAX_ENTRIES = 200; // of one answer
+const JOB_PREFIX = "(job)/"; // in the place of a call's id, before the id of a job
 const LEVELS = { "": "All lines", info: "Info and above", warn: "Warnings and errors", error: "Errors" };
 
 const figures = new PagedTable("tools");
-const errorQuery = { search: "" };
-const logQuery = { search: "", level: "" };
 
 /** Names the nodes whose part a list lacks. @param {{node: string, why: string}[]} missing @param {string} what */
 export const absences = (missing, what) => h("div", { "data-key": "missing" }, missing.map((m) => warning(`Node ${m.node} ${m.why}, so its ${what} are missing here.`)));
@@ -32,26 +34,27 @@ export async function calls() {
 }
 
 export async function errors() {
-  const { entries, missing } = await get(`/v1/activity/errors?${new URLSearchParams(errorQuery)}`);
+  const search = currentSearch();
+  const { entries, missing } = await get(`/v1/activity/errors?${queryOf({ search })}`);
   return [h("h1", {}, "Errors"), absences(missing, "errors"),
-    card("Failed calls, newest first", searchOf("errors", errorQuery), listOf(entries, failure, errorQuery.search ? "Nothing fits the search." : "No call has failed."))];
+    card("Failed calls, newest first", keptSearchBox("errors"), listOf(entries, failure, search ? "Nothing fits the search." : "No call has failed."))];
 }
 
 export async function logs() {
-  const { entries, missing } = await get(`/v1/activity/logs?${new URLSearchParams(logQuery)}`);
+  const { query } = address();
+  const { entries, missing } = await (query.job ? jobLines(query) : get(`/v1/activity/logs?${queryOf({ search: query.search, level: query.level })}`));
   const onchange = (event) => {
-    logQuery.level = event.target.value;
+    amend({ level: event.target.value });
     refresh();
   };
   const level = h("select", { "aria-label": "Level", onchange }, Object.entries(LEVELS).map(([value, text]) => h("option", { value }, text)));
-  level.value = logQuery.level;
-  return [h("h1", {}, "Logs"), absences(missing, "lines"),
-    card("Hosts and workers, newest first", h("div", { class: "row" }, searchOf("logs", logQuery), level), listOf(entries, line, "There is no such line."))];
+  level.value = query.level ?? "";
+  const title = query.job ? ["Of job ", jobLink(query.job), ", newest first"] : "Hosts and workers, newest first";
+  const empty = query.job ? "No node has such a line. A node keeps only its latest lines, until it restarts, and what a tool prints names no job." : "There is no such line.";
+  return [h("h1", {}, "Logs"), absences(missing, "lines"), card(title, h("div", { class: "row" }, keptSearchBox("logs"), level), listOf(entries, line, empty))];
 }
 
-const searchOf = (what, query) => searchBox(what, query.search, (search) => Object.assign(query, { search }));
-
-const time = (entry) => h("time", { datetime: entry.at, class: "quiet" }, new Date(entry.at).toLocaleString());
+const time = (entry) => h("time", { datetime: entry.at, class: "quiet" }, moment(entry.at));
 
 function listOf(entries, draw, empty) {
   if (entries.length === 0) return h("p", { class: "quiet" }, empty);
@@ -62,11 +65,12 @@ function listOf(entries, draw, empty) {
 }
 
 function failure(e) {
-  const where = ["node", "pool", "worker", "session", "call"].filter((name) => e[name]).map((name) => `${name} ${e[name]}`);
+  const job = e.call?.startsWith(JOB_PREFIX) && e.call.slice(JOB_PREFIX.length);
+  const where = ["node", "pool", "worker", "session", !job && "call"].filter((name) => e[name]).map((name) => `${name} ${e[name]}`);
   return [
     h("div", { class: "row" }, h("b", {}, e.tool), badge(e.reason, false), time(e), e.count > 1 && `${count(e.count)} times`),
     h("code", {}, e.message),
-    h("div", {}, h("small", {}, where.join(" · "))),
+    h("div", {}, h("small", {}, where.join(" · "), job && [" · job ", jobLink(job)])),
     e.detail !== "" && more("Details", pre(e.detail)),
   ];
 }

@@ -48,35 +48,28 @@ export function save(name, content) {
   URL.revokeObjectURL(href);
 }
 
-/** The first column names a row.
+/** The first column names a row, by a text or a link.
  * @param {any[]} items @param {Record<string, false | ((item: any) => any)>} columns @param {string} empty */
 export function table(items, columns, empty) {
   if (!items.length) return h("p", { class: "quiet" }, empty);
   const shown = Object.entries(columns).filter(([, cell]) => cell);
   const [[, nameOf]] = shown;
-  const row = (item) => h("tr", { "data-key": nameOf(item) }, shown.map(([name, cell], i) => h(i ? "td" : "th", { scope: !i && "row", "data-key": name }, cell(item))));
+  const keyOf = (name) => name.textContent ?? name;
+  const row = (item) => h("tr", { "data-key": keyOf(nameOf(item)) }, shown.map(([name, cell], i) => h(i ? "td" : "th", { scope: !i && "row", "data-key": name }, cell(item))));
   const head = h("thead", {}, h("tr", {}, shown.map(([name]) => h("th", { scope: "col" }, name))));
   return h("div", { class: "wide", tabindex: 0, "data-key": "table" }, h("table", {}, head, h("tbody", {}, items.map(row))));
 }
 
-/** Shows a dialog. With a verb it gives the form's values, unless it's cancelled.
- * @param {string} title @param {any} content @param {string} [verb] @returns {Promise<Record<string, string> | false>} */
-export function ask(title, content, verb) {
-  const form = h("form", { method: "dialog" }, h("h2", {}, title), content,
-    h("div", { class: "row" },
-      verb && h("button", { class: "primary", value: "yes" }, verb),
-      h("button", { formnovalidate: "" }, verb ? "Cancel" : "Close")));
-  const dialog = h("dialog", { "aria-label": title }, form);
+/** Shows a form in a dialog, which is removed when it closes.
+ * @param {string} title @param {Record<string, any>} attributes of the form @param {...any} content @returns {HTMLDialogElement} */
+export function openDialog(title, attributes, ...content) {
+  const dialog = h("dialog", { "aria-label": title, onclose: () => dialog.remove() }, h("form", { method: "dialog", ...attributes }, h("h2", {}, title), ...content));
   document.body.append(dialog);
   dialog.showModal();
-  return new Promise((resolve) => {
-    dialog.onclose = () => {
-      resolve(dialog.returnValue === "yes" && Object.fromEntries(new FormData(form)));
-      dialog.remove();
-    };
-  });
+  return dialog;
 }
 
+const MAX_NOTICE_MS = 15_000;
 let noticeTimer;
 
 /** Tells what has happened, also to screen readers. @param {string} text */
@@ -84,5 +77,5 @@ export function notify(text) {
   const notice = document.getElementById("notice");
   notice.textContent = text;
   clearTimeout(noticeTimer);
-  noticeTimer = setTimeout(() => notice.replaceChildren(), 3000 + 100 * text.length);
+  noticeTimer = setTimeout(() => notice.replaceChildren(), Math.min(3000 + 100 * text.length, MAX_NOTICE_MS));
 }

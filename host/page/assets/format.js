@@ -1,6 +1,12 @@
 /** @param {number | string} n */
 export const count = (n) => Number(n).toLocaleString("en", { maximumFractionDigits: n < 10 ? 1 : 0 });
 
+/** @param {number} n @param {string} noun */
+export const counted = (n, noun) => `${count(n)} ${noun}${n === 1 ? "" : "s"}`;
+
+/** @param {{id: string, name: string}[]} members the nodes @param {string} id */
+export const nameOf = (members, id) => members.find((n) => n.id === id)?.name ?? id;
+
 /** @param {number | string} n */
 export function bytes(n) {
   const [size, unit] = [[2 ** 30, "GiB"], [2 ** 20, "MiB"], [2 ** 10, "KiB"]].find(([least]) => n >= least) ?? [1, "B"];
@@ -19,6 +25,17 @@ export function span(seconds) {
 
 /** @param {string | null} time */
 export const age = (time) => span(Math.ceil((Date.now() - Date.parse(time)) / 1000));
+
+export const LOCAL_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+/** Writes a time with the name of its zone: 2030-05-01 03:00:00 Europe/Berlin. @param {string} time @param {string} zone */
+export function moment(time, zone = LOCAL_ZONE) {
+  try {
+    return `${new Date(time).toLocaleString("sv", { timeZone: zone })} ${zone}`; // Swedish has the form of ISO 8601
+  } catch { // the browser doesn't know the zone
+    return moment(time, "UTC");
+  }
+}
 
 /** @param {{thread: string, frames: {file: string, line: number, function: string}[]}[]} stacks */
 export const stacksText = (stacks) =>

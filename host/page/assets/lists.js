@@ -1,5 +1,6 @@
 // Search and paging for long lists.
 
+import { address, amend } from "./address.js";
 import { h, table } from "./dom.js";
 import { count } from "./format.js";
 
@@ -11,12 +12,26 @@ let typing;
 /** Has the view drawn again at once. */
 export const refresh = () => dispatchEvent(new Event("refresh"));
 
+/** Has the view drawn again once the user stops typing. */
+export function refreshAfterTyping() {
+  clearTimeout(typing);
+  typing = setTimeout(refresh, TYPING_MS);
+}
+
+/** The search of the view that is shown. */
+export const currentSearch = () => address().query.search ?? "";
+
+/** The box for a search that the address keeps. @param {string} what @param {() => void} [onChange] */
+export const keptSearchBox = (what, onChange) => searchBox(what, currentSearch(), (search) => {
+  amend({ search });
+  onChange?.();
+});
+
 /** @param {string} what @param {string} value the text that a new box begins with @param {(text: string) => void} onChange */
 export function searchBox(what, value, onChange) {
   const oninput = (event) => {
     onChange(event.target.value.trim());
-    clearTimeout(typing);
-    typing = setTimeout(refresh, TYPING_MS);
+    refreshAfterTyping();
   };
   const label = `Search ${what}`;
   return Object.assign(h("input", { type: "search", placeholder: label, "aria-label": label, maxlength: 256, oninput }), { value });
@@ -41,9 +56,8 @@ export function pager(what, { offset, total }, turn) {
     button("Previous", "‹", -1, offset > 0), h("small", {}, `${count(offset + 1)}–${count(end)} of ${count(total)}`), button("Next", "›", 1, end < total));
 }
 
-/** A table whose items the page has in full. It remembers its search and its page. */
+/** A table whose items the page has in full. It remembers its page, and the address has its search. */
 export class PagedTable {
-  #search = "";
   #offset = 0;
 
   /** @param {string} what */
@@ -53,17 +67,17 @@ export class PagedTable {
 
   /** @param {any[]} items @param {(item: any) => string} textOf what the search reads @param {object} columns @param {string} empty */
   draw(items, textOf, columns, empty) {
-    const found = items.filter((item) => textOf(item).toLowerCase().includes(this.#search.toLowerCase()));
+    const search = currentSearch().toLowerCase();
+    const found = items.filter((item) => textOf(item).toLowerCase().includes(search));
     const offset = this.#offset < found.length ? this.#offset : 0;
-    const onSearch = (text) => {
-      this.#search = text;
+    const onSearch = () => {
       this.#offset = 0;
     };
     const turn = (pages) => {
       this.#offset = offset + pages * PAGE;
     };
     return [
-      h("div", { class: "row spread" }, searchBox(this.what, this.#search, onSearch), pager(this.what, { offset, total: found.length }, turn)),
+      h("div", { class: "row spread" }, keptSearchBox(this.what, onSearch), pager(this.what, { offset, total: found.length }, turn)),
       table(found.slice(offset, offset + PAGE), columns, items.length > 0 ? "Nothing fits the search." : empty),
     ];
   }

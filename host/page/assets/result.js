@@ -6,7 +6,7 @@ import { frame } from "./frame.js";
 import { bytesOf, pngOf } from "./pixels.js";
 import { fileKind, mapParts, optionsOf, partOf, resolve } from "./schema.js";
 
-const MAX_TEXT = 100_000;
+export const MAX_TEXT = 100_000;
 const MAX_FILES = 200;
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 

@@ -1,6 +1,6 @@
 // The view in which tools are found, read about and tried.
 
-import { send } from "./api.js";
+import { read } from "./api.js";
 import { h, notify, save, show } from "./dom.js";
 import { parseSchemas } from "./json.js";
 import { PAGE, pager, searchBox } from "./lists.js";
@@ -38,8 +38,7 @@ export class ToolsView {
 
   /** Lists a page of tools. If no form is shown, it shows that of the chosen tool. @param {string | undefined} path @param {AbortSignal} left */
   async load(path, left) {
-    const answer = await send("GET", `/v1/forms?${new URLSearchParams({ ...this.#query, chosen: path ?? "" })}`);
-    const page = parseSchemas(await answer.text());
+    const page = parseSchemas(await read(`/v1/forms?${new URLSearchParams({ ...this.#query, chosen: path ?? "" })}`));
     if (left.aborted) return;
     if (!path) this.#firstPath = page.chosen?.path;
     const opens = !this.#trial && page.chosen;
@@ -84,8 +83,7 @@ export class ToolsView {
 
 async function saveDocument() {
   try {
-    const response = await send("GET", "/openapi.json");
-    save("openapi.json", await response.blob());
+    save("openapi.json", await read("/openapi.json"));
   } catch (e) {
     notify(e.message);
   }

@@ -1,13 +1,15 @@
 // A tool's form, and the card with its result.
 
-import { events, LOST_LOGIN, Problem, send } from "./api.js";
+import { events, get, Problem, send } from "./api.js";
 import { descriptionOf } from "./description.js";
 import { card, h, more, pre } from "./dom.js";
 import { fieldsOf, streamField } from "./form.js";
 import { span } from "./format.js";
 import { parse } from "./json.js";
+import { refresh } from "./lists.js";
 import { Output } from "./output.js";
 import { bodyOf, curl } from "./request.js";
+import { STICKY } from "./signin.js";
 
 /** A browser reads no answer until it has sent the body. A tool that answers a larger stream piece by piece would wait for ever. */
 const MAX_DUPLEX = 64 * 1024;
@@ -20,6 +22,7 @@ export class Trial {
   #state = h("p", { role: "status", class: "quiet" }, "Nothing has run yet.");
   #output = h("div");
   #command = pre("Run the tool first.");
+  #run = h("button", { class: "primary", title: "Ctrl+Enter" }, "Run");
   #running = new AbortController();
 
   /** @param {Record<string, any>} tool */
@@ -62,13 +65,15 @@ export class Trial {
     return h("form", { onsubmit, onkeydown }, this.#allFields.map((field) => field.element),
       h("label", {}, "Session ", h("small", {}, "optional"), this.#session),
       h("div", { class: "row" },
-        h("button", { class: "primary", title: "Ctrl+Enter" }, "Run"),
+        this.#run,
         h("button", { type: "button", onclick: () => this.#running.abort() }, "Cancel"),
         withExample.length > 0 && h("button", { type: "button", onclick: fill }, "Fill in examples")));
   }
 
+  /** Runs the tool, unless it's running. */
   async #submit() {
-    this.#running.abort();
+    if (this.#run.ariaDisabled) return;
+    this.#run.ariaDisabled = "true"; // a button that is really disabled would lose the focus
     const own = new AbortController();
     this.#running = own;
     const output = new Output(this.#tool);
@@ -77,14 +82,21 @@ export class Trial {
     this.#state.scrollIntoView({ block: "nearest" });
     const began = performance.now();
     const failure = await this.#call(output, own.signal).catch((e) => e);
-    if (this.#running !== own) return; // the result's card belongs to a later run
+    this.#run.ariaDisabled = null;
     output.draw();
     this.#showFaults(failure?.details ?? {});
     if (own.signal.aborted) this.#tell("bad", "Cancelled.");
-    else if (isLoginRefused(failure?.details)) this.#tell("bad", LOST_LOGIN);
+    else if (isLoginRefused(failure?.details)) await this.#explainRefusal();
     else if (failure) this.#tell("bad", failure.message);
     else if (output.cellError) this.#tell("bad", `The cell has failed with ${output.cellError.type}.`);
     else this.#tell("good", `Done in ${span((performance.now() - began) / 1000)}.`);
+  }
+
+  /** If the next request has a login, another node has refused this one. Otherwise the page asks to sign in. */
+  async #explainRefusal() {
+    const refused = "The tool hasn't run, because the host refused your login.";
+    this.#tell("bad", refused);
+    await get("/v1/whoami").then(() => this.#tell("bad", `${refused} ${STICKY}`), refresh);
   }
 
   #tell(className, textContent) {

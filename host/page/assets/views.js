@@ -1,49 +1,33 @@
 // The views that are drawn again every few seconds. operates says whether they have buttons.
 
+import { action, button } from "./actions.js";
 import { absences } from "./activity.js";
-import { get, send } from "./api.js";
+import { get } from "./api.js";
 import { charts } from "./charts.js";
-import { ask, badge, card, h, keyed, notify, pre, table, warning } from "./dom.js";
-import { age, bytes, count, span, stacksText, sum } from "./format.js";
-import { PAGE, PagedTable, pager, searchBox } from "./lists.js";
+import { badge, card, h, keyed, openDialog, pre, table, warning } from "./dom.js";
+import { age, bytes, count, moment, nameOf, span, stacksText, sum } from "./format.js";
+import { currentSearch, keptSearchBox, PAGE, PagedTable, pager } from "./lists.js";
 
 const workerTable = new PagedTable("workers");
 
 /** ends has the last id of each page before the one that is shown. */
 let sessionQuery = { search: "", ends: [] };
 
-/** @param {string} verb @param {string} name @param {() => Promise<unknown>} run */
-const button = (verb, name, run) =>
-  h("button", { "aria-label": `${verb} ${name}`, "data-key": verb, onclick: () => run().catch((e) => notify(e.message)) }, verb);
-
-/** A button that asks first.
- * @param {string} verb @param {string} name @param {any} content @param {string} route with * for the name @param {(form: object) => object} bodyOf */
-export function action(verb, name, content, route, bodyOf = (form) => form) {
-  return button(verb, name, async () => {
-    const form = await ask(`${verb} ${name}`, h("p", {}, content), verb);
-    if (!form) return;
-    const [method, path] = route.replace("*", encodeURIComponent(name)).split(" ");
-    notify(`${verb} ${name} …`);
-    await send(method, path, { body: JSON.stringify(bodyOf(form)) });
-    notify(`${verb} ${name}: done.`);
-  });
-}
-
 /** @param {Record<string, any>} pool */
 function poolActions(pool) {
-  const field = (label, name, value) => h("label", {}, label, h("input", { name, value, type: "number", min: 0, required: "" }));
+  const field = (label, name, value) => h("label", {}, label, h("input", { name, value, type: "number", required: "" }));
   const sizes = pool.min_size === pool.max_size
     ? [field("Workers", "pool_size", pool.size)]
     : [field("At least", "min_size", pool.min_size), field("At most", "max_size", pool.max_size)];
   return h("div", { class: "row" },
-    action("Resize", pool.name, [...sizes, "This holds on every node, until snakepit pools unset."], "PATCH /v1/pools/*", (knobs) => ({ knobs })),
+    action("Resize", pool.name, [...sizes, "This holds on every node, until snakepit pools unset."], "PATCH /v1/pools/*", { body: (knobs) => ({ knobs }) }),
     action("Reload", pool.name, "Every worker is recycled, and the new ones run the adapter as it is now. No call fails.", "POST /v1/pools/*/reload"));
 }
 
 /** Opens the dialog before the host answers: a dialog that opened later would take the focus from the user. @param {string} id @param {string} workers the path of its node's workers */
 async function showStacks(id, workers) {
   const text = pre("Reading …");
-  ask(id, text);
+  openDialog(id, {}, text, h("button", {}, "Close"));
   try {
     const { stacks } = await get(`${workers}/${id}/stacks`);
     text.textContent = stacksText(stacks.reverse());
@@ -60,9 +44,6 @@ function workerActions({ id, node }) {
     action("Drain", id, "The worker is recycled: a new one starts, and this one ends after its calls. No call fails.", `POST ${workers}/*/drain`),
     action("Kill", id, "Its running calls fail, and its sessions lose what they keep in it, unless a checkpoint has that.", `POST ${workers}/*/kill`));
 }
-
-/** @param {{id: string, name: string}[]} members @param {string} id */
-const nameOf = (members, id) => members.find((n) => n.id === id)?.name ?? id;
 
 /** @param {boolean} operates */
 export async function overview(operates) {
@@ -112,13 +93,10 @@ async function sessionPage({ search, ends }) {
 
 /** @param {Record<string, any>} list from sessionPage */
 function sessionControls(list) {
-  const onSearch = (search) => {
-    sessionQuery = { search, ends: [] };
-  };
   const turn = (pages) => {
     sessionQuery.ends = pages > 0 ? [...list.ends, list.sessions.at(-1).id] : list.ends.slice(0, -1);
   };
-  return h("div", { class: "row spread" }, searchBox("sessions", list.search, onSearch), pager("sessions", list, turn));
+  return h("div", { class: "row spread" }, keptSearchBox("sessions"), pager("sessions", list, turn));
 }
 
 /** Says what a session's checkpoint lacks. @param {Record<string, any>} memory */
@@ -142,6 +120,7 @@ const memoryColumns = (members) => ({
 
 /** @param {boolean} operates */
 export async function sessions(operates) {
+  if (sessionQuery.search !== currentSearch()) sessionQuery = { search: currentSearch(), ends: [] };
   const [list, { nodes: members }] = await Promise.all([sessionPage(sessionQuery), get("/v1/nodes")]);
   const choice = () => h("label", {}, "To node", h("select", { name: "node" }, members.map((n) => h("option", { value: n.id }, n.name))));
   return [h("h1", {}, "Sessions"), card(`${count(list.total)} ${list.search ? "found" : "open"}`, sessionControls(list), table(list.sessions, {
@@ -184,7 +163,7 @@ export async function crashes() {
 /** @param {Record<string, any>} c */
 function crash(c) {
   return keyed(`${c.worker} ${c.at}`, card(c.worker,
-    h("p", { class: "row" }, badge(c.exit, false), `${new Date(c.at).toLocaleString()} · ${c.message} · ${bytes(c.rss_bytes)}`),
+    h("p", { class: "row" }, badge(c.exit, false), `${moment(c.at)} · ${c.message} · ${bytes(c.rss_bytes)}`),
     table(c.calls, { Tool: (x) => x.tool, Session: (x) => x.session ?? "–", "Bytes of arguments": (x) => count(x.argument_bytes), Time: (x) => span(x.seconds) }, "It had no call."),
     c.stacks.length > 0 && pre(stacksText(c.stacks)),
     c.log.length > 0 && [h("small", {}, "The last lines of its output"), pre(c.log.join("\n"))]));

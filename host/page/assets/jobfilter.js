@@ -1,0 +1,55 @@
+// The filter of the list of jobs: its fields, and the buttons that change all jobs that fit it.
+
+import { action } from "./actions.js";
+import { address, amend, queryOf } from "./address.js";
+import { h } from "./dom.js";
+import { counted, LOCAL_ZONE, moment } from "./format.js";
+import { refreshAfterTyping } from "./lists.js";
+
+const STATES = ["queued", "running", "done", "failed", "cancelled"];
+/** By the names that the page's address and the host's query have. */
+const LABELS = { state: "State", prefix: "Start of id", tool: "Tool", session: "Session", caller: "Caller", since: "Since", until: "Until" };
+
+/** @typedef {Record<string, string>} Filter has only the fields that are set */
+
+/** @returns {Filter} */
+export const currentFilter = () => Object.fromEntries(Object.entries(address().query).filter(([name, value]) => Object.hasOwn(LABELS, name) && value));
+
+/** @param {Filter} filter @param {boolean} operates */
+export function filterFields(filter, operates) {
+  const field = (name, control, value = filter[name], valueOf = (text) => text) => {
+    control.value = value ?? "";
+    control.oninput = () => {
+      amend({ [name]: valueOf(control.value) });
+      refreshAfterTyping();
+    };
+    control.id = `filter-${name}`;
+    const zone = control.type === "datetime-local" && ` (${LOCAL_ZONE})`;
+    return h("div", { "data-key": name }, h("label", { for: control.id }, LABELS[name], zone), control);
+  };
+  const text = (name) => field(name, h("input", { type: "search", maxlength: 256 }), filter[name], (typed) => typed.trim());
+  const time = (name) => field(name, h("input", { type: "datetime-local", max: "9999-12-31T23:59" }), toLocal(filter[name]), (local) => local && new Date(local).toISOString());
+  return h("div", { class: "filter", role: "search" },
+    field("state", h("select", {}, h("option", { value: "" }, "All"), STATES.map((state) => h("option", { value: state }, state)))),
+    text("prefix"), text("tool"), text("session"), operates && text("caller"), h("div", { class: "times" }, time("since"), time("until")));
+}
+
+/** Gives a time as a datetime-local field takes it. @param {string | undefined} time */
+const toLocal = (time) => time && moment(time).slice(0, "2030-05-01 03:00".length).replace(" ", "T");
+
+/** The host refuses to change jobs without a filter. @param {Filter} filter */
+export function filterActions(filter) {
+  if (Object.keys(filter).length === 0) return [];
+  const { state } = filter;
+  const conditions = () => h("ul", {}, Object.entries(filter).map(([name, value]) =>
+    h("li", {}, `${LABELS[name]}: `, h("code", {}, name === "since" || name === "until" ? moment(value) : value))));
+  const change = (verb, question, route, participle) =>
+    action(verb, "", [question, conditions()], `${route}?${queryOf(filter)}`, { outcome: ({ jobs }) => `${counted(jobs, "job")} ${participle}.` });
+  return [
+    [undefined, "failed", "cancelled"].includes(state) &&
+      change(`Retry all ${state ?? "failed"}`, `Each ${state ?? "failed"} job that fits this filter runs again, on all pages.`, "POST /v1/jobs/retry", "retried"),
+    [undefined, "queued", "running"].includes(state) &&
+      change(`Cancel all ${state ?? "unfinished"}`, `Each ${state ?? "unfinished"} job that fits this filter ends, on all pages. Schedules that tools declare stay.`, "DELETE /v1/jobs", "cancelled"),
+    h("a", { href: "#jobs" }, "Clear the filter"),
+  ];
+}
