@@ -1,6 +1,7 @@
 package embed
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,8 +19,8 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// bundleVariable tells a deployed worker where its bundle's files are. It also makes the commands of two
-// bundles differ, so that a deploy replaces the workers of a pool that names no path in its bundle.
+// bundleVariable tells a deployed worker and its environment where its bundle's files are. It also makes the commands
+// of two bundles differ, so that a deploy replaces the workers of a pool that names no path in its bundle.
 const bundleVariable = "SNAKEPIT_BUNDLE_DIR"
 
 // anyModule stands for an adapter where only the interpreter is looked for.
@@ -113,10 +114,15 @@ func (s *settings) withRelease(cfg Config, r deploy.Release) (settings, error) {
 
 // folderOf returns the folder of the file that describes a pool; empty: there is none.
 func (s *settings) folderOf(p config.Pool) string {
+	return cmp.Or(s.bundleOf(p), s.loaded.Folder())
+}
+
+// bundleOf returns the folder of a deployed pool's files; empty: the pool isn't deployed.
+func (s *settings) bundleOf(p config.Pool) string {
 	if s.deployed.Has(p.Name) {
 		return s.deployed.Dir
 	}
-	return s.loaded.Folder()
+	return ""
 }
 
 // prunesEnvironmentOf reports whether a pool's environment is in the data directory, and goes with its bundle.

@@ -97,7 +97,7 @@ func (s *settings) giveEnvironment(ctx context.Context, cfg Config, i int) error
 	if err != nil {
 		return withPool(err, p, s.loaded.Multi)
 	}
-	env, err := ensureObserved(ctx, p.Name, s.orUVProject(ctx, i, spec), cfg.progress())
+	env, err := ensureObserved(ctx, p.Name, spec, cfg.progress())
 	if err == nil && env.Dir != "" && s.prunesEnvironmentOf(p) {
 		err = s.deployed.store.NoteEnvironment(s.deployed.Release, env.Dir)
 	}
@@ -147,14 +147,15 @@ func runIn(cmd *driver.Command, env environment.Environment) {
 	}
 }
 
-// environmentOf describes the Python environment of pool i. It's empty for a pool in another language, and for
-// shipped code that isn't unpacked.
-func (s *settings) environmentOf(i int) environment.Spec {
+// statedEnvironmentOf describes the Python environment that the knobs and the script of pool i ask for. It's empty for
+// a pool in another language, and for shipped code that isn't unpacked.
+func (s *settings) statedEnvironmentOf(i int) environment.Spec {
 	p, cmd := s.knobsOf(i), s.pools[i].Command
 	if strings.HasPrefix(p.Settings.Adapter, exec.Prefix) || cmd.Path == "" {
 		return environment.Spec{}
 	}
 	spec := environmentFor(p, cmd.Path, cmp.Or(s.folderOf(p), "."))
+	spec.Bundle = s.bundleOf(p)
 	if s.prunesEnvironmentOf(p) {
 		spec.Cache = s.deployed.store.Environments()
 	}
@@ -166,7 +167,10 @@ func environmentFor(p config.Pool, base, folder string) environment.Spec {
 	k := p.Settings
 	spec := environment.Spec{
 		Python: base, Named: k.Python != "", Packages: k.Packages, Dir: pathOfKnob(p, "", folder),
-		Requirements: pathOfKnob(p, "requirements", k.Requirements), Project: strings.TrimSuffix(pathOfKnob(p, "project", k.Project), "pyproject.toml"),
+		Requirements: pathOfKnob(p, "requirements", k.Requirements), Project: pathOfKnob(p, "project", k.Project),
+	}
+	if filepath.Base(spec.Project) == "pyproject.toml" {
+		spec.Project = filepath.Dir(spec.Project)
 	}
 	if k.Adapter == builtin.Adapter {
 		spec.Implied = []string{"ipython"}

@@ -29,11 +29,11 @@ type PoolPreflight struct {
 	config.Pool
 
 	Environment environment.Spec // without Python for a pool in another language
-	// Started is the environment of a start. It differs from Environment for an adapter in a uv
-	// project, if Python lacks the SDK and no knob names packages. The zero value stands for Environment.
-	Started environment.Spec
-	spec    driver.Spec
-	closed  []string // as in plugin.Config
+	// UVProject is the folder of the uv project that the adapter lies in, unless the pool names packages. Environment
+	// has that project too, except in a sandbox and in a named Python that has the SDK.
+	UVProject string
+	spec      driver.Spec
+	closed    []string // as in plugin.Config
 }
 
 // Examine looks at what a host with this configuration would use. It fails as Check does, and changes
@@ -50,14 +50,14 @@ func Examine(cfg Config) (Preflight, error) {
 		DataFolder: folders.DataFolder, Writable: folders.Writable, Disk: datadir.DiskOf(folders.DataFolder),
 	}
 	for i := range s.pools {
+		project := s.uvProjectOf(s.knobsOf(i), s.statedEnvironmentOf(i))
 		env, err := s.unpackPool(context.Background(), cfg, i)
 		if err != nil {
 			return Preflight{}, withPool(err, s.loaded.Pools[i], s.loaded.Multi)
 		}
 		p := s.pools[i]
 		spec := driver.Spec{Pool: p.Name, Worker: "trial", Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
-		started := s.orUVProject(context.Background(), i, env)
-		f.Pools = append(f.Pools, PoolPreflight{s.loaded.Pools[i], env, started, spec, ownPaths(s.loaded, cfg.DataDir)})
+		f.Pools = append(f.Pools, PoolPreflight{s.loaded.Pools[i], env, project, spec, ownPaths(s.loaded, cfg.DataDir)})
 	}
 	return f, nil
 }

@@ -77,7 +77,7 @@ func (s *settings) knobPaths(cfg Config) []knobPath {
 		{knob: "cluster_secret_file", path: s.loaded.ClusterSecretPath()},
 	}
 	for i := range s.pools {
-		spec := s.environmentOf(i)
+		spec := s.statedEnvironmentOf(i)
 		all = append(all, knobPath{knob: "requirements", path: spec.Requirements}, knobPath{knob: "project", path: spec.Project})
 		all = append(all, knobPath{knob: "environment_dir", path: spec.Cache, isWritten: true})
 	}

@@ -97,7 +97,7 @@ func (s *settings) unpackPool(ctx context.Context, cfg Config, i int) (spec envi
 	p := s.knobsOf(i)
 	code, isShipped := s.shippedCode(cfg, p)
 	if !isShipped {
-		return s.environmentOf(i), nil
+		return s.environmentOf(ctx, i), nil
 	}
 	cache := pack.Cache{
 		Environments: environmentsOf(p), Progress: cfg.progress(),

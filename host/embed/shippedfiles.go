@@ -19,6 +19,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/bundle"
 	"github.com/snakepit-go/snakepit/internal/lineends"
 	"github.com/snakepit-go/snakepit/internal/pack"
+	"github.com/snakepit-go/snakepit/internal/uvproject"
 )
 
 var requiresPython = regexp.MustCompile(`(?m)^#? *requires-python *= *["']([^"']+)["']`)
@@ -57,6 +58,9 @@ func environmentInCopy(p config.Pool, root string) environment.Spec {
 	}
 	if !namesPackages(*k) && !environment.HasMetadata(k.Adapter) {
 		k.Requirements, k.Project = bundle.ListsIn(folder)
+		if project := uvproject.Around(folder, root).Dir; project != "" && k.Requirements == "" {
+			return environmentFor(p, "", root).WithProject(project)
+		}
 	}
 	spec := environmentFor(p, "", root)
 	if _, err := os.Stat(spec.Lock); err != nil {

@@ -12,55 +12,44 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/python"
 	"github.com/snakepit-go/snakepit/adapters/python/environment"
 	"github.com/snakepit-go/snakepit/adapters/python/venv"
+	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/files"
+	"github.com/snakepit-go/snakepit/internal/uvproject"
 )
 
-// orUVProject returns the environment in which pool i starts. That is spec, unless no worker could start
-// there for lack of the SDK, and the adapter lies in a uv project. The pool then runs as with the knob project.
-func (s *settings) orUVProject(ctx context.Context, i int, spec environment.Spec) environment.Spec {
-	p, cmd := s.knobsOf(i), s.pools[i].Command
-	isChosen := spec.Named || spec.Script != "" || spec.Requirements != "" || spec.Project != "" || len(spec.Packages) > 0
-	hasOwnFolder := spec.Lock != "" && !s.deployed.Has(p.Name) && !strings.HasPrefix(p.Settings.Adapter, "builtin:")
-	if isChosen || !hasOwnFolder || p.Settings.Sandbox { // A build would run the project's code outside the sandbox.
-		return spec
+// environmentOf describes the Python environment of pool i, for every command. An adapter in a uv project gets that
+// project's, unless its pool names packages, or a Python that has the SDK.
+func (s *settings) environmentOf(ctx context.Context, i int) environment.Spec {
+	p, spec := s.knobsOf(i), s.statedEnvironmentOf(i)
+	project := s.uvProjectOf(p, spec)
+	// A build would run the project's code outside the sandbox.
+	if project != "" && !p.Settings.Sandbox && !s.runsInOwnPython(ctx, i) {
+		spec = spec.WithProject(project)
 	}
-	folder := spec.Dir
-	if file := python.File(p.Settings.Adapter); file != "" {
-		folder = filepath.Dir(pathOfKnob(p, "adapter", file))
+	if !spec.Named && spec.Project != "" && uvproject.Around(spec.Project, s.bundleOf(p)).Dir != "" {
+		spec.Python = cmp.Or(pythonOfProject(ctx, spec), spec.Python)
 	}
-	project := uvProjectAround(folder)
-	if project == "" || findsSDK(ctx, cmd) {
-		return spec
-	}
-	spec.Project, spec.Dir, spec.Lock = project, project, filepath.Join(project, filepath.Base(spec.Lock))
-	spec.Python = cmp.Or(pythonOfProject(ctx, spec), spec.Python)
 	return spec
 }
 
-// uvProjectAround returns the nearest folder with a pyproject.toml, if that or a workspace above it has a
-// uv.lock. Another user's project above code doesn't count, as in /tmp, since its build would run that user's code.
-func uvProjectAround(code string) string {
-	folder := code
-	for ; !hasFile(folder, "pyproject.toml"); folder = filepath.Dir(folder) {
-		if folder == filepath.Dir(folder) {
-			return ""
-		}
-	}
-	if folder != code && !files.SameOwner(code, filepath.Join(folder, "pyproject.toml")) {
+// uvProjectOf returns the folder of the uv project that a pool's adapter lies in. It's empty if stated names packages.
+func (s *settings) uvProjectOf(p config.Pool, stated environment.Spec) string {
+	if stated.Lock == "" || stated.NamesPackages() || strings.HasPrefix(p.Settings.Adapter, "builtin:") {
 		return ""
 	}
-	for above := folder; !hasFile(above, "uv.lock"); above = filepath.Dir(above) {
-		if above == filepath.Dir(above) {
-			return ""
-		}
+	folder := stated.Dir
+	if file := python.File(p.Settings.Adapter); file != "" {
+		folder = filepath.Dir(pathOfKnob(p, "adapter", file))
 	}
-	return folder
+	return uvproject.Around(folder, s.bundleOf(p)).Dir
 }
 
-func hasFile(folder, name string) bool {
-	_, err := os.Stat(filepath.Join(folder, name))
-	return err == nil
+// runsInOwnPython reports whether pool i names a Python that has the SDK. Only its bundle speaks for a deployed pool,
+// since a node's knob python is for any code that the node may get.
+func (s *settings) runsInOwnPython(ctx context.Context, i int) bool {
+	p := s.knobsOf(i)
+	isOfNode := s.deployed.Has(p.Name) && folderOfKnob(p, "python") != s.deployed.Dir
+	return p.Settings.Python != "" && !isOfNode && findsSDK(ctx, s.pools[i].Command)
 }
 
 // findsSDK reports whether a worker's Python finds a package snakepit, wherever that is.

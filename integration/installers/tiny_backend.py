@@ -11,7 +11,10 @@ def write_wheel(folder, name, version, files, requires=(), extras=None):
     about += [f"Requires-Dist: {requirement}" for requirement in requires]
     for extra, content in (extras or {}).items():
         about.append(f"Provides-Extra: {extra}")
-        about += [f"Requires-Dist: {requirement}; extra == '{extra}'" for requirement in content]
+        about += [
+            f"Requires-Dist: {requirement}; extra == '{extra}'"
+            for requirement in content
+        ]
     files = {
         **files,
         f"{stem}.dist-info/METADATA": "\n".join(about) + "\n",
@@ -34,21 +37,39 @@ def build(folder, files):
     requires = project.get("dependencies", [])
     if "dependencies" in project.get("dynamic", ()):
         requires = Path("requirements.txt").read_text().split()
-    return write_wheel(folder, project["name"], project.get("version", "1"), files, requires).name
+    return write_wheel(
+        folder, project["name"], project.get("version", "1"), files, requires
+    ).name
 
 
 def build_wheel(folder, *_, **__):
     """[tool.tiny] names folders whose files it copies, and files from which it makes a module."""
-    told = tomllib.loads(Path("pyproject.toml").read_text()).get("tool", {}).get("tiny", {})
+    told = options()
     copied = [
         *Path().glob("*.py"),
         *(f for g in told.get("copy", ()) for f in Path(g).rglob("*.*")),
     ]
     files = {file.name: file.read_text() for file in copied}
-    if "compile" in told:
-        files["made.py"] = f"WORD = {Path(told['compile']).read_text()!r}"
-    return build(folder, files)
+    return build(folder, files | compiled("compile"))
 
 
 def build_editable(folder, *_, **__):
-    return build(folder, {f"{Path.cwd().name}.pth": f"{Path.cwd()}\n"})
+    """The option compile_in_place writes the module into the project."""
+    for name, text in compiled("compile_in_place").items():
+        Path(name).write_text(text)
+    return build(
+        folder, {f"{Path.cwd().name}.pth": f"{Path.cwd()}\n", **compiled("compile")}
+    )
+
+
+def options():
+    return (
+        tomllib.loads(Path("pyproject.toml").read_text())
+        .get("tool", {})
+        .get("tiny", {})
+    )
+
+
+def compiled(option):
+    source = options().get(option)
+    return {"made.py": f"WORD = {Path(source).read_text()!r}"} if source else {}

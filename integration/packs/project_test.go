@@ -71,13 +71,36 @@ func TestUVProjectRunsWhateverUVSyncHasRemoved(t *testing.T) {
 	const call = "cd shop; snakepit call src/tools.py version name=six"
 	p.run(call, "\n1.16.0\n")
 	p.run(`cd /; snakepit call "$OLDPWD/shop/src/tools.py" version name=six`, "1.16.0\n")
-	p.run("cd shop; snakepit doctor src/tools.py", "is imported and set up")
+	p.run("cd shop; snakepit doctor src/tools.py", "has the versions of "+p.dir+"/shop/uv.lock", "is imported and set up")
 	p.run("(cd shop; uv add --no-sync six==1.17.0); "+call, "\n1.17.0\n")
 	// A fresh clone, on a machine where only uv knows a Python.
 	p.run(`cd shop; rm -r .venv; realpath "$PYTHON" > .python-version; program=$(command -v snakepit)
 		PATH=$OLDPWD/bin "$program" call src/tools.py version name=six; rm .python-version`, "1.17.0\n")
-	// A pack has only what its own folder names.
-	p.run(`cd shop; snakepit pack src/tools.py --no-python --python "$PYTHON" --out ../tools.pack`, "the pack has only the SDK")
+	p.run(`cd shop; snakepit pack src/tools.py --no-python --python "$PYTHON" --out ../tools.pack
+		snakepit call ../tools.pack version name=six --set python="$PYTHON"`, "\n1.17.0\n")
+	p.write("shop/src/snakepit.yaml", "adapter: tools.py\n")
+	p.run(`cd shop; ! snakepit pack src/snakepit.yaml --no-python --python "$PYTHON" --out ../tools.pack`, "and its uv project is")
+}
+
+func TestUVProjectHasOneEnvironmentUnlessItsPoolNamesAPythonWithTheSDK(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	p := withUV(t)
+	p.run(`export UV_PYTHON=$PYTHON; uv init --no-package shop; cd shop; uv add --no-sync six==1.16.0; rm -rf .venv .python-version`)
+	p.write("shop/tools.py", aboutItself)
+	p.write("shop/other.yaml", "adapter: tools.py\n")
+	if said := p.run("cd shop; snakepit setup tools.py; test ! -e .venv", "built"); strings.Contains(said, "warning") {
+		t.Error(said)
+	}
+	const call = "snakepit call tools.py version name=six"
+	for _, command := range []string{"snakepit setup", "snakepit setup other.yaml", "snakepit doctor other.yaml", call} {
+		if said := p.run("cd shop; " + command); strings.Contains(said, "building") {
+			t.Errorf("%s has another environment:\n%s", command, said)
+		}
+	}
+	p.run(`cd shop; uv sync --python "$PYTHON"; snakepit install-sdk; uv pip install six==1.17.0; `+call, "\n1.16.0\n")
+	p.run("cd shop; "+call+" --set python=.venv", "1.17.0\n")
+	p.run("cd shop; uv pip uninstall snakepit-sdk; "+call+" --set python=.venv", "1.16.0\n")
 }
 
 func TestGettingStartedWithUVSurvivesASyncAndAPack(t *testing.T) {

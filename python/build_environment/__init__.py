@@ -13,6 +13,6 @@ loads. `answer` has the steps of a request:
    in a list of requirements, and `uvlock` and `private` hold the build to uv's lock and to private
    indexes. `handover` gives pip's options to uv. `files` and `ingredients` have the last steps.
 
-`interpreter` is about scripts that run without an environment, `prune` removes environments, and
-`ownmetadata` gives a packed project its version and entry points.
+`interpreter` is about scripts that run without an environment, `deployed` lets bundles share one,
+`prune` removes environments, and `ownmetadata` gives a packed project its version and entry points.
 """

@@ -15,7 +15,7 @@ import shutil
 from dataclasses import replace
 from pathlib import Path
 
-from . import store
+from . import deployed, store
 from .formats import digest, name_of
 from .indexes import private_ones, remote_lists
 from .key import Key
@@ -52,7 +52,8 @@ def answer(r: Request) -> dict[str, object]:
 def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object]:
     """Finds the environment, or builds it if the request has the SDK's source."""
     needs = needs_of(r)
-    pins, key, warnings = pins_of(r, needs), Key(r, needs), needs.warnings()
+    pins, warnings = pins_of(r, needs), needs.warnings()
+    key = key_of(r, needs, pins)
     folder = None if r.upgrade else find(r, key, pins)
     built, keys = False, [key]
     note = latest_note(key, pins)
@@ -74,6 +75,8 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
             folder = build(r, needs, pins, series, can_do_without=can_do_without)
             # A build backend can write files into a local project, which later keys then have.
             keys.append(Key(r, needs))
+            if r.bundle and not deployed.is_shared(folder):
+                keys = [Key(replace(r, bundle=""), needs)]
             folder = settle(r, keys, pins, folder)
             built = True
         except (InstallError, OSError) as why:
@@ -102,10 +105,16 @@ def environment(r: Request, *, can_do_without: bool = False) -> dict[str, object
         remember(r, needs, folder, record)
     elif changed := moved(pins.lines, record.pins):
         warnings.append(f"{', '.join(changed)} of {r.lock} can't be kept: run `snakepit setup`")
-    lock = r.lock if Path(r.lock).exists() else ""
+    lock = r.lock if Path(r.lock).exists() else needs.lock_of_uv()
     found = {"dir": str(folder), "built": built, "packages": record.packages, "lock": lock}
     warning = masked(". ".join(warnings + record.warnings))
     return found | {"warning": warning} if warning else found
+
+
+def key_of(r: Request, needs: Needs, pins: Pins) -> Key:
+    """Gives the pool's key. A bundle may have an environment that can serve no other bundle."""
+    own = Key(replace(r, bundle=""), needs)
+    return Key(r, needs) if r.bundle and find(r, own, pins) is None else own
 
 
 def find(r: Request, key: Key, pins: Pins) -> Path | None:

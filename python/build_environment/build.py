@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import asdict
 from pathlib import Path
 
-from . import freethreaded, handover, hidden, indexes, private, programs, prune, store
+from . import deployed, freethreaded, handover, hidden, indexes, private, programs, prune, store
 from .files import files_in, follow_umask, is_landmark, programs_in
 from .fill import TOOLS, Filler
 from .formats import digest, name_of, table_if_any, uv_options_near
@@ -161,6 +161,7 @@ class Build:
         self.why_pip = ""
         """Why pip builds what only uv can honour."""
         self.has_synced = False
+        self.bundle_before = deployed.stamps_in(r.bundle)
 
     def run(self, overruled: dict[str, str], *, can_do_without: bool) -> None:
         """Fills the folder. overruled is the result of `check_uv_locks`."""
@@ -414,6 +415,17 @@ class Build:
             if name not in TOOLS and not (only_from_indexes and d.read_text("direct_url.json"))
         ]
 
+    def serves_other_bundles(self) -> bool:
+        """Tells whether the environment needs no more of its bundle than the key has, and paths."""
+        bundle, packages = self.request.bundle, self.installer.installed()
+        own = {n: o for n, o in self.all_origins().items() if deployed.place_in(bundle, o.path)}
+        if not all(map(self.locals.covers, own.values())):
+            return False
+        has_editable = any(origin.editable for origin in own.values())
+        if has_editable and deployed.stamps_in(bundle) != self.bundle_before:
+            return False  # another bundle would lack what the build has written into this one
+        return all(deployed.is_plain(packages[name], origin) for name, origin in own.items())
+
     def complete(self, series: str) -> None:
         """Writes the files by which the environment is found and checked."""
         folder, site = self.installer.folder, self.installer.path("purelib")
@@ -421,6 +433,8 @@ class Build:
             (site / "project.pth").write_text("".join(f"{path}\n" for path in code))
         packages = self.installer.installed()
         copies = {n: o.path for n, o in self.all_origins().items() if not o.editable}
+        if self.request.bundle and self.serves_other_bundles():
+            deployed.share(folder, site, self.request.bundle)
         follow_umask(folder)
         files = [file.relative_to(site) for file in files_in(site)]
         landmarks = [site / f for f in files if is_landmark(f)]

@@ -34,11 +34,7 @@ def ingredients_of(package: metadata.Distribution, project: Path) -> list[tuple[
     """Gives entries of Record.ingredients for a package that was built from a project."""
     known = set(sources_in(project))
     copied = set(map(hash_of, known))
-    installed = {
-        Path(str(file.locate())): file.parts[0] != ".."  # pip and uv write the scripts
-        for file in package.files or ()
-        if file.suffix != ".pyc" and not file.parts[0].endswith(".dist-info")
-    }
+    installed = files_of(package)
     hashes = {f: h for f in installed if size_of(f) and (h := hash_of(f)) not in copied}
     if not hashes:
         return []
@@ -52,6 +48,15 @@ def ingredients_of(package: metadata.Distribution, project: Path) -> list[tuple[
         below = (file for file in readable if file.suffix and file.parent != project)
         found.update(readable, (file.with_name(f"*{file.suffix}") for file in below))
     return [(str(path), *state_of(path)) for path in sorted(found)]
+
+
+def files_of(package: metadata.Distribution) -> dict[Path, bool]:
+    """Gives a package's files without its metadata, and whether each is surely its backend's."""
+    return {
+        Path(str(file.locate())): file.parts[0] != ".."  # pip and uv write the scripts
+        for file in package.files or ()
+        if file.suffix != ".pyc" and not file.parts[0].endswith(".dist-info")
+    }
 
 
 def size_of(file: Path) -> int:

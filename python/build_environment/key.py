@@ -3,13 +3,16 @@
 That is: the lists, the pins, [tool.uv] and uv.lock; the interpreter and the SDK; the installers'
 options and variables that choose indexes or versions, without credentials; the files that -r and -c
 name; and the content of local archives and projects. Of an editable project only the path and the
-metadata count, so its C or Rust files belong in tool.uv.cache-keys.
+metadata count, so its C or Rust files belong in tool.uv.cache-keys. A path in a deployed
+bundle counts by its place in the bundle.
 """
 
+import os
 import sys
 import sysconfig
 from pathlib import Path
 
+from .deployed import place_in
 from .formats import digest
 from .indexes import NO_INDEX, configured, link_folders, remote_lists
 from .local import Locals, digest_of_archives, hash_of
@@ -30,18 +33,25 @@ class Key:
         interpreter = sys.version, sys.base_prefix, machine
         # Any package can require an extra, and a source can depend on which ones are chosen.
         extras = anonymous(repr(needs.extras())), needs.own_extras()
-        paths = self.locals.paths(), needs.import_path()
-        self.base = needs.digest(), extras, paths, r.project, r.sdk, interpreter
+        # A bundle lacks what lay beside its folder, such as the clone that is the SDK's source.
+        paths = {self.name(p) for p in self.locals.paths() if not r.bundle or os.path.exists(p)}  # noqa: PTH110 - never raises
+        code = [self.name(Path(folder)) for folder in needs.import_path()]
+        self.base = needs.digest(), extras, sorted(paths), code, r.sdk, interpreter
         locks = filter(None, (hash_of(d.lock) for d in needs.documents))
         self.indexes = sorted(set(configured(needs)))
-        archives = map(digest_of_archives, self.locals.searched | link_folders(needs))
-        self.contents = {*self.locals.contents(), *filter(None, archives)}
+        archives = ((f, digest_of_archives(f)) for f in self.locals.searched | link_folders(needs))
+        contents = *self.locals.contents(), *archives
+        self.contents = {digest(self.name(path), content) for path, content in contents if content}
         self.unfetched: list[str] = []
         """The remote lists that `setup` can't read. A host reads none."""
         for url in remote_lists(needs) if r.setup else ():
             self.add_remote(url)
         self.inputs = sorted({*self.indexes, *self.contents, *locks})
         """What a machine can lack after the build: indexes, variables, local files."""
+
+    def name(self, path: Path) -> str:
+        """Gives the text by which a path counts."""
+        return place_in(self.request.bundle, path) or str(path)
 
     def add_remote(self, url: str) -> None:
         """Adds the content of a remote list to the contents."""
@@ -68,7 +78,8 @@ class Key:
 
     def series(self, pins: Pins) -> str:
         """Names the environments that differ only in the content of local files, if any counts."""
-        if self.request.upgrade or not self.contents:
+        # The environment of an earlier bundle stays for a rollback.
+        if self.request.upgrade or self.request.bundle or not self.contents:
             return ""
         return digest(self.base, self.indexes, pins)
 

@@ -126,10 +126,10 @@ class Locals:
             if isinstance(source, dict) and source.get("editable") is False:
                 self.copied.update(members_of(path) if source.get("workspace") else ())
 
-    def paths(self) -> list[str]:
-        """Lists all paths. An editable install has a link's target, which a deploy may move."""
-        targets = map(os.path.realpath, self.linked)
-        return sorted({*map(str, self.copied | self.linked | self.searched), *targets})
+    def paths(self) -> set[Path]:
+        """Gives all paths. An editable install has a link's target, which a deploy may move."""
+        targets = (Path(os.path.realpath(path)) for path in self.linked)
+        return {*self.copied, *self.linked, *self.searched, *targets}
 
     def with_sources(self) -> list[Path]:
         """Lists the pyproject.toml of each project for whose dependencies uv has sources."""
@@ -148,15 +148,14 @@ class Locals:
                     if name in needed and urls.get(source.get("index", "")):
                         yield name, urls[source["index"]], file
 
-    def contents(self) -> Iterator[str]:
-        """Gives a digest for each path that is there and whose content counts."""
-        for path in sorted(self.copied | self.linked):
-            if content := content_of(Origin(path, editable=path not in self.copied)):
-                yield content
-        # A digest of its own, since an image can have the sources without their repository.
-        yield from filter(None, map(revision_of, sorted(self.copied)))
-        for path in sorted(self.copied | self.linked):
-            yield from declared_inputs(Origin(path, editable=path not in self.copied))
+    def contents(self) -> Iterator[tuple[Path, str]]:
+        """Gives the paths whose content counts, with digests that don't depend on their places."""
+        for path in self.copied | self.linked:
+            origin = Origin(path, editable=path not in self.copied)
+            # A digest of its own, since an image can have the sources without their repository.
+            revision = "" if origin.editable else revision_of(path)
+            for content in filter(None, (content_of(origin), revision, *declared_inputs(origin))):
+                yield path, content
 
     def covers(self, origin: Origin) -> bool:
         """Tells whether `contents` changes with an origin."""
@@ -167,8 +166,12 @@ class Locals:
 def content_of(origin: Origin) -> str:
     """Digests what counts of an origin. The result is empty if it isn't there."""
     files = metadata_in(origin.path) if origin.editable else sources_in(origin.path)
-    hashes = [(str(file), hash_of(file)) for file in sorted(files)]
-    return digest(hashes) if hashes else ""
+    return digest(hashes_of(files, origin.path)) if files else ""
+
+
+def hashes_of(files: list[Path], base: Path) -> list[tuple[str, str]]:
+    """Gives each file's path from base, with its hash."""
+    return [(os.path.relpath(file, base), hash_of(file)) for file in sorted(files)]
 
 
 def declared_inputs(origin: Origin) -> Iterator[str]:
@@ -183,7 +186,7 @@ def declared_inputs(origin: Origin) -> Iterator[str]:
         # An editable build compiles into its project, so an undone edit needs a new build too.
         code = [f for f in files if CODE.fullmatch(f.name) and not is_from_cython(f)]
         times = list(cachekeys.times_of(code)) if origin.editable else []
-        yield digest([(str(file), hash_of(file)) for file in files], times)
+        yield digest(hashes_of(files, origin.path), times)
     if any(key.get("git") for key in cachekeys.keys_of(origin.path)):
         yield from filter(None, [commit_of(origin.path)])
 
@@ -310,7 +313,7 @@ def digest_of_archives(folder: Path) -> str:
     for path in archives_in(folder):
         with contextlib.suppress(OSError), path.open("rb") as archive:
             start = archive.seek(max(path.stat().st_size - TAIL, 0))
-            found.append((str(path), start, hashlib.sha256(archive.read()).hexdigest()))
+            found.append((path.name, start, hashlib.sha256(archive.read()).hexdigest()))
     return digest(found) if found else ""
 
 

@@ -26,6 +26,8 @@ class Request:
     """The setup serves a pack, whose choices in `FOR_PACK_ALONE` don't hold for its hosts."""
     implied: list[str] | None = None
     """The names of the packages that the adapter itself needs, unless the pool names them."""
+    bundle: str = ""
+    """The deployed folder, if the environment is to serve other versions of that folder too."""
 
 
 class InstallError(ValueError):

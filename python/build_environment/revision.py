@@ -37,7 +37,7 @@ def commit_of(project: Path) -> str:
     refs = refs_in(common)
     tags = sorted(item for item in refs.items() if item[0].startswith("refs/tags/"))
     tables = text_if_any(common / "reftable/tables.list")  # where refs aren't files
-    return digest(str(project), refs.get(head, head), tags, tables)
+    return digest(refs.get(head, head), tags, tables)
 
 
 def refs_in(git: Path) -> dict[str, str]:

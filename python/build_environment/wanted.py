@@ -53,6 +53,13 @@ class Needs:
         """Lists the folders of the project's code."""
         return [folder for d in self.documents if not d.is_script for folder in code_folders(d)]
 
+    def lock_of_uv(self) -> str:
+        """Gives the path of uv's lock, if the pool's only source has one. Else it's empty."""
+        if self.packages or self.lines or self.pylock or len(self.documents) != 1:
+            return ""
+        lock = self.documents[0].lock
+        return str(lock) if lock.exists() else ""
+
     def plain(self) -> Wanted:
         """Gives the lists for an installer that doesn't read the documents."""
         packages = self.packages + [p for d in self.documents for p in d.requirements()]

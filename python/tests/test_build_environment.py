@@ -342,7 +342,7 @@ def test_a_project_gets_its_dependencies_and_dev_in_the_versions_of_uv(ask, inst
         ]""",  # noqa: E501
     )
     env = ask(project=str(project))
-    assert env["packages"] == ["a==0.5", "b==1.0"]
+    assert (env["packages"], env["lock"]) == (["a==0.5", "b==1.0"], str(project / "uv.lock"))
     assert installer.constraints == ["a==0.5", "z==1; (x) or (y)"]
     importable = (site_of(env["dir"]) / "project.pth").read_text().splitlines()
     assert importable == [str(project), str(project / "src")]

@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"os"
+	"path/filepath"
 
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -25,6 +26,20 @@ type Spec struct {
 	Script       string   `json:"script"`  // a file with the metadata of PEP 723
 	Setup        bool     `json:"setup"`   // an environment is built even for the SDK alone, and Lock is written
 	Upgrade      bool     `json:"upgrade"` // it's built anew, whatever Lock says
+	// Bundle is the deployed folder that has the pool's files; empty: the pool isn't deployed. Bundles that differ only
+	// in code share an environment, which finds a worker's code by the variable SNAKEPIT_BUNDLE_DIR.
+	Bundle string `json:"bundle,omitempty"`
+}
+
+// NamesPackages reports whether the environment has a source of packages.
+func (s Spec) NamesPackages() bool {
+	return s.Requirements != "" || s.Project != "" || s.Script != "" || len(s.Packages) > 0
+}
+
+// WithProject returns the environment of the project in a folder, which also gets its lock.
+func (s Spec) WithProject(folder string) Spec {
+	s.Project, s.Dir, s.Lock = folder, folder, filepath.Join(folder, filepath.Base(s.Lock))
+	return s
 }
 
 // Environment is the answer for a Spec.
@@ -47,8 +62,7 @@ func HasMetadata(file string) bool {
 // missing, or if Python serves as it is. Unless Setup is set, `snakepit setup --prune` leaves a found
 // environment alone for as long as this process runs.
 func (s Spec) Find(ctx context.Context) (Environment, error) {
-	hasRequirements := s.Requirements != "" || s.Project != "" || s.Script != "" || len(s.Packages) > 0
-	if !s.Setup && !hasRequirements {
+	if !s.Setup && !s.NamesPackages() {
 		return Environment{}, nil
 	}
 	return s.run(ctx, "", io.Discard)

@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	packfile "github.com/snakepit-go/snakepit/internal/pack"
+	"github.com/snakepit-go/snakepit/internal/uvproject"
 )
 
 // noAdapter stands in for an adapter where only the interpreter and the SDK matter.
@@ -27,14 +28,16 @@ func (p *program) setupCommand() *cobra.Command {
 		Use:   "setup [FILE.py|FILE.yaml] [--upgrade] [--prune]",
 		Short: "Build and lock the Python environments",
 		Long: `Build the Python environment of each pool. It gets the SDK, and the packages that are named by the
-knobs requirements, packages and project, or by a "# /// script" block in the adapter. Their
-versions are written to a lock file, which you should commit. The packages are installed by uv if
-it's on PATH, and otherwise by pip. An environment that is already built stays as it is, unless it's
-damaged. After a change of the requirements, each locked version stays that still fits.
+knobs requirements, packages and project, or by a "# /// script" block in the adapter, or else those
+of the adapter's uv project. Their versions are written to a lock file, which you should commit. The
+packages are installed by uv if it's on PATH, and otherwise by pip. An environment that is already
+built stays as it is, unless it's damaged. After a change of the requirements, each locked version
+stays that still fits.
 
 Without a file, the command uses snakepit.yaml, or else the pyproject.toml and requirements.txt of
 this folder. If all pools share one environment, .venv becomes a link to it, unless you already have
-a .venv of your own. A pack is only unpacked, and --prune removes the unused copies of other packs.`,
+a .venv of your own, or a uv.lock. A pack is only unpacked, and --prune removes the unused copies of
+other packs.`,
 		Example: `  snakepit setup
   snakepit setup tools.py --set python=python3.13`,
 		Args:              oneSource,
@@ -44,7 +47,7 @@ a .venv of your own. A pack is only unpacked, and --prune removes the unused cop
 		if err != nil {
 			return err
 		}
-		p.warnOfUnreadRequirements(args)
+		p.warnOfUnreadRequirements(cfg, args)
 		all, err := embed.Setup(ctx, cfg, upgrade)
 		if err != nil {
 			return err
@@ -61,7 +64,7 @@ a .venv of your own. A pack is only unpacked, and --prune removes the unused cop
 
 // warnOfUnreadRequirements is for `setup FILE.py`. Without the argument, setup and deploy read the
 // folder's lists of packages, and use the same lock.
-func (p *program) warnOfUnreadRequirements(args []string) {
+func (p *program) warnOfUnreadRequirements(cfg embed.Config, args []string) {
 	f, err := p.sourceOrUsual(args)
 	if err != nil || f.adapter == "" || f.config != "" || isPack(f.adapter) {
 		return
@@ -70,7 +73,11 @@ func (p *program) warnOfUnreadRequirements(args []string) {
 	if err != nil || sets(c, "requirements") || sets(c, "project") {
 		return
 	}
-	for _, file := range []string{"requirements.txt", "pyproject.toml"} {
+	unread := []string{"requirements.txt"}
+	if found, err := embed.Examine(cfg); err == nil && found.Pools[0].Environment.Project == "" {
+		unread = append(unread, "pyproject.toml")
+	}
+	for _, file := range unread {
 		if fileExists(file) {
 			_, _ = fmt.Fprintf(p.stderr, "warning: %s isn't read, so the lock won't have its packages; `snakepit setup` without a file reads it\n", file)
 		}
@@ -124,6 +131,9 @@ func (p *program) project(args []string) (embed.Config, error) {
 // linkEnvironment makes .venv a link to the environment that all pools share, and reports whether it
 // did. It replaces an existing .venv only if that is a link to another such environment.
 func linkEnvironment(all []embed.PoolEnvironment) bool {
+	if fileExists(uvproject.LockFile) { // .venv is uv's, and `uv sync` would remove the SDK from the shared environment.
+		return false
+	}
 	if len(all) == 0 || slices.ContainsFunc(all, func(e embed.PoolEnvironment) bool { return e.Dir != all[0].Dir }) {
 		return false
 	}

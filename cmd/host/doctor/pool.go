@@ -22,11 +22,7 @@ const (
 )
 
 func (d Doctor) checkPool(ctx context.Context, p embed.PoolPreflight) {
-	spec := p.Started
-	if spec.Python == "" {
-		spec = p.Environment
-	}
-	env, ok := d.python(ctx, spec)
+	env, ok := d.python(ctx, p.Environment)
 	if !ok {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/internal/bundle"
+	"github.com/snakepit-go/snakepit/internal/uvproject"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -68,6 +69,14 @@ func (f *Folder) readConfig(name string) ([]byte, error) {
 		e.Hint += fmt.Sprintf("; an ignore file leaves %q out, and a line `!*.py` in %s takes it in", f.LeftOut[i], bundle.IgnoreFile)
 	}
 	return nil, e
+}
+
+// UVProjectAbove returns the folder with the uv.lock that covers this folder's code, if the bundle can't have that lock.
+func (f *Folder) UVProjectAbove() string {
+	if root := uvproject.Around(f.root, "").Root; root != f.root {
+		return root
+	}
+	return ""
 }
 
 // packageKnobs returns the lines of a configuration that name the folder's lists of packages.

@@ -74,6 +74,10 @@ func (c Client) announce(folder *packing.Folder, hash string) {
 	if len(folder.LeftOut) > 0 {
 		c.sayf("left out: %s", ListPaths(folder.LeftOut))
 	}
+	if root := folder.UVProjectAbove(); root != "" {
+		const warning = "warning: the folder is a part of the uv project %s, whose uv.lock the nodes don't get; to run with its packages, deploy that folder\n"
+		_, _ = fmt.Fprintf(c.Warnings, warning, output.Cell(root)) // a failed write can't be reported
+	}
 	if len(folder.WithKeys) > 0 {
 		const warning = "warning: all nodes get the private keys in %s; in %s, a line `NAME` leaves a file out, and `!NAME` ends this warning\n"
 		_, _ = fmt.Fprintf(c.Warnings, warning, output.Cell(ListPaths(folder.WithKeys)), bundle.IgnoreFile) // a failed write can't be reported

@@ -46,22 +46,42 @@ func findSource(cfg embed.Config) (source, error) {
 	if cfg.File != "" {
 		s.config = filepath.Base(cfg.File)
 	}
-	if err := s.locate(found.Config.Folder()); err != nil {
-		return s, err
+	project := found.Pools[0].UVProject
+	if project == "" && s.spec.NamesPackages() {
+		return s.located(found.Config.Folder())
 	}
-	if !s.namesPackages() {
-		s.spec.Requirements, s.spec.Project = bundle.ListsIn(s.folder)
-		s.spec.Dir, s.spec.Lock = s.folder, filepath.Join(s.folder, filepath.Base(s.spec.Lock))
-	}
-	return s, nil
+	return s.withUnnamedPackages(found.Config.Folder(), project)
 }
 
-// locate sets folder, and makes adapter relative to it.
-func (s *source) locate(ofConfig string) (err error) {
+// withUnnamedPackages locates a source whose pool names no packages. It gets its uv project, if it has one and no file of
+// requirements, and otherwise the lists in its folder.
+func (s source) withUnnamedPackages(ofConfig, uvProject string) (source, error) {
+	s.spec.Project = ""
+	plain, err := s.located(ofConfig)
+	if err != nil {
+		return s, err
+	}
+	plain.spec = plain.spec.WithProject(plain.folder)
+	plain.spec.Requirements, plain.spec.Project = bundle.ListsIn(plain.folder)
+	if uvProject == "" || plain.spec.Requirements != "" {
+		return plain, nil
+	}
+	// A module and a configuration's paths are relative to their folder, so that can't give way to the project's.
+	isBound := ofConfig != "" || python.File(s.adapter) == ""
+	if inside, _ := filepath.Rel(plain.folder, uvProject); isBound && !filepath.IsLocal(inside) { // both are absolute
+		return s, pack.Refusef("name the adapter's file, or pack its module or configuration from the project's folder",
+			"only the folder %s would be packed, and its uv project is %s", plain.folder, uvProject)
+	}
+	s.spec = s.spec.WithProject(uvProject)
+	return s.located(ofConfig)
+}
+
+// located returns the source with its folder, and with an adapter that is relative to it.
+func (s source) located(ofConfig string) (_ source, err error) {
 	named := python.File(s.adapter)
 	s.folder, err = filepath.Abs(cmp.Or(ofConfig, s.spec.Project, filepath.Dir(named)))
 	if err != nil || named == "" {
-		return err
+		return s, err
 	}
 	file := named
 	if !filepath.IsAbs(file) {
@@ -69,14 +89,10 @@ func (s *source) locate(ofConfig string) (err error) {
 	}
 	inside, err := filepath.Rel(s.folder, file)
 	if err != nil || !filepath.IsLocal(inside) {
-		return pack.Refusef("move the adapter into the packed folder", "only the folder %s is packed, and %s is outside it", s.folder, file)
+		return s, pack.Refusef("move the adapter into the packed folder", "only the folder %s is packed, and %s is outside it", s.folder, file)
 	}
 	s.adapter = inside + strings.TrimPrefix(s.adapter, named)
-	return nil
-}
-
-func (s *source) namesPackages() bool {
-	return s.spec.Requirements != "" || s.spec.Project != "" || s.spec.Script != "" || len(s.spec.Packages) > 0
+	return s, nil
 }
 
 func (d *draft) addAdapter(context.Context) error {

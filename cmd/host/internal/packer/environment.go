@@ -24,7 +24,7 @@ var ofThisMachine = regexp.MustCompile(`^(lib64|include|[^/]*\.[^/]*)$` +
 
 // addEnvironment builds and locks the environment as `setup` does, and adds its packages.
 func (d *draft) addEnvironment(ctx context.Context) error {
-	if !d.source.namesPackages() {
+	if !d.source.spec.NamesPackages() {
 		d.warnf("the pack has only the SDK, since %s has no requirements.txt or pyproject.toml, and the adapter no script block; "+
 			"for a project around it, add --set project=FOLDER", d.source.folder)
 	}

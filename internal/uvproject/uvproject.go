@@ -1,0 +1,68 @@
+// Package uvproject finds the uv project that code belongs to.
+package uvproject
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+
+	"github.com/snakepit-go/snakepit/internal/files"
+)
+
+const (
+	// LockFile is the name of uv's lock.
+	LockFile = "uv.lock"
+
+	projectFile = "pyproject.toml"
+)
+
+// Project is a folder with a pyproject.toml that uv has locked. The zero value stands for none.
+type Project struct {
+	Dir  string
+	Root string // the folder with the lock: Dir, or the root of its workspace
+}
+
+// Around returns the project of the nearest pyproject.toml in or above the absolute folder code, if a uv.lock covers it.
+// The search ends with the folder top, unless that is empty. Another user's project above code doesn't count, as
+// in /tmp, since its build would run that user's code.
+func Around(code, top string) Project {
+	dir := nearest(code, top)
+	if dir == "" || dir != code && !files.SameOwner(code, filepath.Join(dir, projectFile)) {
+		return Project{}
+	}
+	if has(dir, LockFile) {
+		return Project{Dir: dir, Root: dir}
+	}
+	if dir == top {
+		return Project{}
+	}
+	// uv looks for a workspace no further than the next project above.
+	if root := nearest(filepath.Dir(dir), top); root != "" && isMember(dir, root) {
+		return Project{Dir: dir, Root: root}
+	}
+	return Project{}
+}
+
+// nearest returns the first folder with a pyproject.toml on the way from dir up to top; empty: there is none.
+func nearest(dir, top string) string {
+	for ; !has(dir, projectFile); dir = filepath.Dir(dir) {
+		if dir == top || dir == filepath.Dir(dir) {
+			return ""
+		}
+	}
+	return dir
+}
+
+func has(dir, name string) bool {
+	_, err := os.Stat(filepath.Join(dir, name))
+	return err == nil
+}
+
+// isMember reports whether the lock in root has the project in dir, in the form that a workspace's members have.
+func isMember(dir, root string) bool {
+	relative, _ := filepath.Rel(root, dir)                // both are absolute
+	lock, _ := os.ReadFile(filepath.Join(root, LockFile)) // a missing lock has no members
+	source := `(editable|virtual) *= *"` + regexp.QuoteMeta(filepath.ToSlash(relative)) + `"`
+	found, _ := regexp.Match(source, lock) // a path that isn't UTF-8 is in no lock
+	return found
+}
