@@ -5,11 +5,12 @@ import datetime as dt
 import io
 import itertools
 from types import MappingProxyType
-from typing import Any
+from typing import Annotated, Any
 from zoneinfo import ZoneInfo
 
 import numpy as np
 import pytest
+from pydantic import Field
 
 from snakepit import Adapter, Caller, Context, DefinitionError, errors, tool
 from snakepit._api import jobs
@@ -30,7 +31,9 @@ class Reminders(Adapter):
         for blocking in (ctx.submit, ctx.cancel_job):
             with pytest.raises(RuntimeError, match=f"await ctx.a{blocking.__name__}"):
                 blocking("remind")
-        ids = await asyncio.gather(*(ctx.asubmit("remind", id=name) for name in "ab"))
+        ids = await asyncio.gather(
+            *(ctx.asubmit("remind", {"text": name}, id=name) for name in "ab")
+        )
         return [ids, await ctx.acancel_job("a"), await ctx.acancel_job("c")]
 
     @tool
@@ -53,7 +56,7 @@ class Reminders(Adapter):
 
     @tool(cache=10)
     def cached(self, ctx: Context) -> None:
-        ctx.submit("remind")
+        ctx.submit("remind", {"text": "tea"})
 
 
 @pytest.fixture
@@ -90,17 +93,17 @@ def test_a_job_can_have_another_session_or_none(harness):
 
 
 def test_an_id_names_one_job(harness):
-    plan(harness, arguments={"a": 1, "b": np.ones(3)}, id="x", after=1)
-    plan(harness, arguments={"b": np.ones(3), "a": 1}, id="x", after=2)
+    plan(harness, "any", {"a": 1, "b": np.ones(3)}, id="x", after=1)
+    plan(harness, "any", {"b": np.ones(3), "a": 1}, id="x", after=2)
     assert [job.after.seconds for job in harness.jobs()] == [1]
     plan(harness, id="x", replace=True)
-    for other in ({"name": "again"}, {"arguments": {}}, {"every": 5}, {"session": None}):
+    for other in ({"name": "any"}, {"arguments": {"text": ""}}, {"every": 5}, {"session": None}):
         with pytest.raises(errors.ConflictError):
             plan(harness, id="x", **other)
     harness.session = "bob"
-    plan(harness, id="x", arguments={})
+    plan(harness, id="x", arguments={"text": ""})
     listed = [(job.id, job.arguments) for job in harness.jobs()]
-    assert listed == [("ann/x", {"text": "tea"}), ("bob/x", {})]
+    assert listed == [("ann/x", {"text": "tea"}), ("bob/x", {"text": ""})]
 
 
 def test_a_tool_cancels_by_either_form_of_the_id(harness):
@@ -127,7 +130,7 @@ def test_async_tools_await(harness):
 
 def test_states_after_a_run(harness):
     with pytest.raises(errors.InvalidArgumentsError):
-        harness.run_job(plan(harness, arguments={}))
+        harness.run_job(plan(harness, arguments={"text": 1}))
     harness.run_job(plan(harness, cron="0 3 * * *"))
     harness.run_job(plan(harness, "forget", {"job": "own"}, id="own", every=1))
     assert [job.state for job in harness.jobs()] == ["failed", "queued", "cancelled"]
@@ -267,3 +270,41 @@ def test_a_scheduled_tool_requires_no_argument():
 
     with pytest.raises(DefinitionError, match="give 'month' a default"), Harness(Nightly):
         pass
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message", "path", "hint"),
+    [
+        ({}, 'the job lacks the argument "text"', "$.text", ""),
+        ({"txt": "tea"}, 'the tool has no argument "txt"', "$.txt", "did you mean 'text'?"),
+        ({"text": "tea", "ctx": 1}, 'the tool has no argument "ctx"', "$.ctx", None),
+    ],
+)
+def test_a_job_with_wrong_names_is_refused_and_replaces_nothing(
+    harness, arguments, message, path, hint
+):
+    plan(harness, id="nudge")
+    with pytest.raises(errors.InvalidArgumentsError, match=message) as raised:
+        plan(harness, arguments=arguments, id="nudge", replace=True)
+    assert raised.value.path == path
+    assert hint is None or raised.value.hint == hint
+    assert [job.arguments for job in harness.jobs()] == [{"text": "tea"}]
+
+
+def test_values_and_the_tools_of_other_pools_are_not_checked_at_a_submission(harness):
+    plan(harness, arguments={"text": 1})
+    plan(harness, arguments={}, pool="other")
+    plan(harness, "elsewhere", {"any": 1})
+    assert len(harness.jobs()) == 3
+
+
+def test_a_job_may_use_any_name_of_a_parameter_and_further_ones_for_kwargs():
+    class Open(Reminders):
+        @tool
+        def tag(self, user_id: Annotated[int, Field(alias="userId")], **more: int) -> None: ...
+
+    with Harness(Open) as harness:
+        for arguments in {"userId": 1}, {"user_id": 1, "other": 2}:
+            assert harness.run_job(plan(harness, "tag", arguments)) is None
+        with pytest.raises(errors.InvalidArgumentsError, match='lacks the argument "userId"'):
+            plan(harness, "tag", {"other": 2})

@@ -194,3 +194,68 @@ def test_failures_of_a_resource_and_of_the_close_hook_are_both_seen(load, define
             tools.close_session()
         assert "the resource cart has failed after its yield: OSError: no" in caplog.text
         shop.log.append("done")
+
+
+CHAIN = """
+class Weights: ...
+class Index(list): ...
+
+@preload
+def weights(path: str) -> Weights:
+    log.append("read")
+    return Weights()
+
+@preload
+def model(weights: Weights) -> Model:
+    log.append("load")
+    return Model()
+
+@preload
+def index(model: Model) -> Index:
+    return Index([type(model).__name__])
+
+@tool
+def kinds(model: Model, index: Index) -> list[str]:
+    return [type(model).__name__, *index]
+
+@tool
+def weigh(weights: Weights) -> None: ...
+"""
+
+
+@pytest.mark.parametrize("key", ["Model", "model"])
+def test_a_replaced_resource_is_not_made_nor_is_what_only_it_needs(load, key):
+    shop = load(CHAIN)
+    with Harness(shop, resources={getattr(shop, key): len}) as tools:  # it needs no adapter_args
+        tools.kill_worker()
+        assert tools.call("kinds") == [type(len).__name__] * 2
+    assert shop.log == []
+
+
+def test_a_tool_gets_the_real_resource_that_a_replaced_one_needs(load):
+    shop = load(CHAIN)
+    with Harness(shop, adapter_args={"path": "a"}, resources={shop.Model: 1}) as tools:
+        tools.call("weigh")
+    assert shop.log == ["read"]
+
+
+def test_harnesses_share_no_preloaded_object_that_was_made_of_a_replacement(load):
+    shop = load(CHAIN)
+    for resources, kind in ({shop.Model: 1}, "int"), ({}, "Model"), ({shop.Model: ""}, "str"):
+        with Harness(shop, adapter_args={"path": "a"}, resources=resources) as tools:
+            assert tools.call("kinds") == [kind, kind]
+
+
+def test_sessions_share_the_replacement_of_their_resource(load):
+    shop, cart = load(SHOP), []
+    with Harness(shop, session="ann", resources={shop.Cart: cart}) as tools:
+        tools.call("add", item="tea")
+        tools.close_session()
+        tools.session = "bob"
+        assert tools.call("size") == 1
+    assert (cart, shop.log) == (["tea"], [])
+
+
+def test_only_a_resource_can_be_replaced(load):
+    with pytest.raises(DefinitionError, match=r"'model' can't be replaced.*: model, pool, cart"):
+        Harness(load(SHOP), resources={"model": None})

@@ -72,6 +72,8 @@ class _Provider:
     yields: bool
     arguments: Signature | None = None
     """The parameters that adapter_args fill."""
+    is_lazy: bool = False
+    """It's made at its first use, and not when the worker starts."""
 
     def has_session(self) -> bool:
         """Tells whether it gets the session, itself or through another resource."""
@@ -182,6 +184,38 @@ class Resources:
         self._arguments = {name: arguments[name] for name in sorted(names & arguments.keys())}
         self._preloaded = _preloaded.setdefault(repr(self._arguments), _Scope())
 
+    def substitute(self, objects: Mapping[Any, object]) -> None:
+        """Lets a test's objects stand for the resources that their types or functions name.
+
+        Raises:
+            DefinitionError: a key names no resource.
+        """
+        chosen = {self._named(key): value for key, value in objects.items()}
+        changed = set(chosen)
+        for p in self._providers:  # each comes after those that it needs
+            if not changed.isdisjoint(p.needs.values()):
+                changed.add(p)
+        for p in changed:
+            if p.scope == "preload":  # all harnesses of the process share that scope
+                p.scope = "worker"
+        for p in reversed(self._providers):
+            for need in filter(None, p.needs.values() if p in chosen or p.is_lazy else ()):
+                need.is_lazy = True
+        for p, value in chosen.items():
+            p.function = functools.partial(lambda given: given, value)
+            p.needs, p.yields, p.arguments = {}, False, None
+
+    def _named(self, key: Any) -> _Provider:
+        for p in self._providers:
+            if key is p.function or p.kind in (key, unaliased(key)):
+                return p
+        names = ", ".join(p.function.__name__ for p in self._providers) or "none"
+        msg = (
+            f"{key!r} can't be replaced, since it's neither the type nor the function of a "
+            f"resource. The adapter's module has these resources: {names}"
+        )
+        raise DefinitionError(msg)
+
     def __bool__(self) -> bool:
         return bool(self._providers)
 
@@ -206,7 +240,9 @@ class Resources:
     def open(self, run: Callable[[Awaitable[Any], contextvars.Context], Any]) -> None:
         """Opens the worker's resources. run awaits something on the adapter's event loop."""
         self._run = run
-        self._get_all({str(i): p for i, p in enumerate(self._providers) if p.scope != "session"})
+        for p in self._providers:
+            if p.scope != "session" and not p.is_lazy:
+                self._get(p)
 
     def close(self) -> None:
         """Closes the objects of sessions and then those of the worker, the newest first."""

@@ -57,6 +57,7 @@ from snakepit._tools import hooks
 from snakepit._tools.results.result import knobs_of
 from snakepit._tools.toolloop import ToolLoop
 from snakepit.testing import _memoryhost
+from snakepit.testing._jobarguments import check_names
 from snakepit.testing._memoryjobs import JobRecord, JobStore, SubmittedJob
 from snakepit.testing._memorystate import SessionRecord
 
@@ -94,6 +95,7 @@ class Harness:
         adapter: object,
         *,
         adapter_args: Mapping[str, object] | None = None,
+        resources: Mapping[Any, object] | None = None,
         session: str | None = None,
         caller: Caller | None = None,
         strict: bool = True,
@@ -111,6 +113,9 @@ class Harness:
                 as the knob adapter has it, such as ``module:statistics``.
             adapter_args: arguments for the class, as the host's knob of this name has them: texts
                 are converted by the type hints of ``__init__``.
+            resources: objects that tools and other resources get in the place of resources, each
+                under the resource's type or function. That function doesn't run, and the resources
+                that it needs are made only if something else asks for them.
             session: the session of the calls.
             caller: who makes the calls; None for the host's own program.
             strict: as the host's knob strict_results.
@@ -124,7 +129,7 @@ class Harness:
 
         Raises:
             DefinitionError: it has no tools, or a function that can't be a tool, or arguments that
-                don't fit.
+                don't fit; or a key of resources names no resource.
         """
         if edition is not None:
             editions.edition(edition)
@@ -134,11 +139,12 @@ class Harness:
         self._is_sync = session_durability == "sync"
         found = _target.find(adapter) if isinstance(adapter, str) else adapter
         self._new_toolbox = functools.partial(_target.toolbox_of, found, adapter_args)
+        self._resources = dict(resources or {})
         self._strict = strict
         self._knobs = knobs_of(aliases=result_aliases, check=check_results)
         self._workers = contextlib.ExitStack()  # closes them, the killed ones too
         self._host_tools: dict[str, Callable[..., object]] = {}
-        self._job_store = JobStore()
+        self._job_store = JobStore(self._check_job)
         self._calls = 0
         self._closed = False
         self._declared = declared
@@ -160,6 +166,7 @@ class Harness:
 
     def _start_worker(self) -> None:
         self._toolbox = self._new_toolbox()
+        self._toolbox.resources.substitute(self._resources)
         self._loop = ToolLoop()
         try:
             _adapter.setup(self._toolbox, self._loop)
@@ -446,7 +453,9 @@ class Harness:
     def jobs(self) -> list[SubmittedJob]:
         """Gives the jobs that tools have submitted, oldest first, without the replaced ones.
 
-        The harness checks neither a job's tool nor its cron line.
+        As on a host, a submission fails if it lacks a required argument or has an unknown one. The
+        harness checks that for its own tools, if the job names no pool. It accepts any other tool,
+        and any cron line.
         """
         with self._job_store.lock:
             return [record.job for record in self._job_store.records.values()]
@@ -465,6 +474,11 @@ class Harness:
         return self._job_store.run(
             job_id, self._attempt, lambda name: name in tools and tools[name].idempotent
         )
+
+    def _check_job(self, job: SubmittedJob) -> None:
+        tool = self._toolbox.tools.get(job.tool)
+        if tool is not None and job.pool is None:
+            check_names(tool.signature.input_schema, job.arguments)
 
     def _attempt(self, record: JobRecord) -> Any:
         job = record.submission

@@ -63,6 +63,8 @@ class JobRecord:
 class JobStore:
     """The jobs of one harness by their ids, oldest first."""
 
+    check: Callable[[SubmittedJob], None]
+    """Raises the error by which a host would refuse a job."""
     records: dict[str, JobRecord] = field(default_factory=dict[str, JobRecord])
     lock: threading.Lock = field(default_factory=threading.Lock)
 
@@ -129,6 +131,8 @@ class JobStore:
         return self.records[job_id]
 
     def _submit(self, job_id: str, submission: jobs.Submission, identity: str) -> None:
+        job = _described(job_id, submission)
+        self.check(job)
         earlier = self.records.get(job_id)
         if earlier is not None and not submission.replace:
             if not _is_repeat(earlier.submission, submission):
@@ -137,7 +141,6 @@ class JobStore:
             return
         needed = {self._find(name).job.id for name in submission.needs}
         needs = [r.job for name, r in self.records.items() if name in needed] if needed else []
-        job = _described(job_id, submission)
         if needs and (job_id in needed or any(j.every or j.cron for j in (job, *needs))):
             text = "a job that repeats neither needs nor is needed, and no job needs its own id"
             raise errors.InvalidArgumentsError(text)
