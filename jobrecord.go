@@ -41,10 +41,11 @@ func (j *Job) Record(ctx context.Context) (*JobRecord, error) {
 	return record, nil
 }
 
-// Args decodes the job's arguments into out. Errors: permission_denied for a token with the role call, if a tool has submitted the job.
-func (r *JobRecord) Args(out any) error {
+// Args decodes the job's arguments into out. Of the options only [Complete] counts.
+// Errors: permission_denied for a token with the role call, if a tool has submitted the job.
+func (r *JobRecord) Args(out any, opts ...CallOption) error {
 	if len(r.args) == 0 {
 		return errdefs.New(errdefs.PermissionDenied, "only an operator reads the arguments of this job, which may be a tool's own")
 	}
-	return values.Decode(r.args, out)
+	return values.Rules{Zeros: true, Complete: Apply(opts).Rules.Complete}.Decode(r.args, out)
 }

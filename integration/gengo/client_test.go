@@ -13,7 +13,6 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
-	"github.com/snakepit-go/snakepit/host/sqlite"
 	"github.com/snakepit-go/snakepit/integration/gengo/testdata/hints"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/gengo"
@@ -80,12 +79,7 @@ func TestClientSeesThatResultsHaveTheirAliases(t *testing.T) {
 }
 
 func TestGeneratedClientSubmitsJobsAndReadsTheirResults(t *testing.T) {
-	sp, err := embed.Start(t.Context(), embed.Config{
-		Adapter: "testdata/hints.py", Workers: 1, DataDir: t.TempDir(), Jobs: sqlite.Driver(), Set: []string{"python=" + program.Python(t)},
-	})
-	must(t, err)
-	t.Cleanup(func() { _ = sp.Close() })
-	ctx, c := t.Context(), hints.New(sp, snakepit.Session("ann"), snakepit.Pool("default"))
+	ctx, c := t.Context(), hints.New(startWithJobs(t), snakepit.Session("ann"), snakepit.Pool("default"))
 	idOf := func(job *snakepit.Job, err error) string {
 		must(t, err)
 		equal(t, job.Session, "ann")

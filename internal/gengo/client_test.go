@@ -64,7 +64,8 @@ func TestJobsAddOnlyMethodsThatNoToolCanName(t *testing.T) {
 			added += strings.TrimPrefix(d, "func (c *Client)")
 		}
 	}
-	const want = " IndexResult_Submit IndexResult_Result Index_Submit Index_Result IndexSubmit_Submit IndexSubmit_Result JobResult_Submit JobResult_Result jobResult"
+	const want = " IndexResult_Submit IndexResult_Result IndexResult_Args Index_Submit Index_Result Index_Args" +
+		" IndexSubmit_Submit IndexSubmit_Result IndexSubmit_Args JobResult_Submit JobResult_Result JobResult_Args jobOf jobArgs jobResult"
 	if added != want {
 		t.Errorf("added%s", added)
 	}

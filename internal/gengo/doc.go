@@ -18,9 +18,9 @@
 //
 // # Jobs
 //
-// With --jobs, the method Index gets two more. Index_Submit stores a job, and Index_Result reads that job's result by
-// its id. No tool's name gives an identifier with an underscore. The result of a tool that yields is a slice of its
-// chunks. A tool with an Input can't be a job.
+// With --jobs, the method Index gets three more. Index_Submit stores a job. By that job's id, Index_Result reads its
+// result, and Index_Args its arguments, if the tool has any. No tool's name gives an identifier with an underscore. The
+// result of a tool that yields is a slice of its chunks. A tool with an Input can't be a job.
 //
 // # Types
 //

@@ -13,10 +13,10 @@ func (f *file) jobsCode(methods []*method) string {
 	var code strings.Builder
 	for _, m := range methods {
 		if m.input == "" {
-			code.WriteString(m.submitCode() + m.resultCode())
+			code.WriteString(m.submitCode() + m.resultCode() + m.argsCode())
 		}
 	}
-	return code.String() + jobResultCode
+	return code.String() + jobReadersCode
 }
 
 func (m *method) submitCode() string {
@@ -38,14 +38,41 @@ func (m *method) resultCode() string {
 	return head + fmt.Sprintf("(%s, error) {\nvar out %[1]s\nerr := c.jobResult(ctx, %q, id, &out, opts)\nreturn out, err\n}\n\n", result, m.tool.Name)
 }
 
-const jobResultCode = `// jobResult refuses a job of another tool. Of the options it keeps those for waiting and decoding.
-func (c *Client) jobResult(ctx context.Context, tool, id string, out any, opts []snakepit.CallOption) error {
+func (m *method) argsCode() string {
+	if m.args == "" {
+		return ""
+	}
+	doc := comment(fmt.Sprintf("%s_Args reads the arguments in the record of a job of the tool %s.", m.name, m.tool.Name))
+	return doc + fmt.Sprintf("func (c *Client) %s_Args(ctx context.Context, id string) (%s, error) {\n"+
+		"var args %[2]s\nerr := c.jobArgs(ctx, %q, id, &args)\nreturn args, err\n}\n\n", m.name, m.args, m.tool.Name)
+}
+
+const jobReadersCode = `// jobOf refuses a job of another tool.
+func (c *Client) jobOf(ctx context.Context, tool, id string) (*snakepit.Job, error) {
 	job, err := snakepit.FindJob(ctx, c.caller, id)
+	if err == nil && job.Tool != tool {
+		return nil, errdefs.New(errdefs.Conflict, "job %q calls the tool %s, not %s", id, job.Tool, tool)
+	}
+	return job, err
+}
+
+func (c *Client) jobArgs(ctx context.Context, tool, id string, out any) error {
+	job, err := c.jobOf(ctx, tool, id)
 	if err != nil {
 		return err
 	}
-	if job.Tool != tool {
-		return errdefs.New(errdefs.Conflict, "job %q calls the tool %s, not %s", id, job.Tool, tool)
+	record, err := job.Record(ctx)
+	if err != nil {
+		return err
+	}
+	return record.Args(out, c.opts...)
+}
+
+// jobResult keeps the options for waiting and decoding.
+func (c *Client) jobResult(ctx context.Context, tool, id string, out any, opts []snakepit.CallOption) error {
+	job, err := c.jobOf(ctx, tool, id)
+	if err != nil {
+		return err
 	}
 	all := snakepit.Apply(c.options(opts))
 	return job.Result(ctx, out, func(o *snakepit.CallOptions) {

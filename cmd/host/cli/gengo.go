@@ -47,7 +47,7 @@ arguments and results. If you name a file, the command starts a host for that fi
 	flags.StringVar(&f.pkg, "package", "", "the Go package's `NAME` (default: $GOPACKAGE, as before, or tools)")
 	flags.Var(&pathFlag{&f.out, p.file}, "out", "write to `FILE` instead of the standard output")
 	flags.BoolVar(&f.check, "check", false, "write nothing, and fail if the file of --out is stale")
-	flags.BoolVar(&f.jobs, "jobs", false, "add the methods TOOL_Submit and TOOL_Result, for stored jobs")
+	flags.BoolVar(&f.jobs, "jobs", false, "add the methods TOOL_Submit, TOOL_Result and TOOL_Args, for stored jobs")
 	flags.StringVar(&f.pool, "pool", "", "only the tools of pool `P`, which each call then names")
 	complete(cmd, "pool", p.completePool)
 	p.addConfigFlag(cmd, &f.config)

@@ -596,6 +596,13 @@ func (c *Client) AsBox_Result(ctx context.Context, id string, opts ...snakepit.C
 	return out, err
 }
 
+// AsBox_Args reads the arguments in the record of a job of the tool as_box.
+func (c *Client) AsBox_Args(ctx context.Context, id string) (AsBoxArgs, error) {
+	var args AsBoxArgs
+	err := c.jobArgs(ctx, "as_box", id, &args)
+	return args, err
+}
+
 // AsBoxes_Submit stores a job that calls the tool as_boxes, as [snakepit.Submit] does.
 func (c *Client) AsBoxes_Submit(ctx context.Context, args AsBoxesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "as_boxes", args, plan, c.options(opts)...)
@@ -608,6 +615,13 @@ func (c *Client) AsBoxes_Result(ctx context.Context, id string, opts ...snakepit
 	return out, err
 }
 
+// AsBoxes_Args reads the arguments in the record of a job of the tool as_boxes.
+func (c *Client) AsBoxes_Args(ctx context.Context, id string) (AsBoxesArgs, error) {
+	var args AsBoxesArgs
+	err := c.jobArgs(ctx, "as_boxes", id, &args)
+	return args, err
+}
+
 // AsColours_Submit stores a job that calls the tool as_colours, as [snakepit.Submit] does.
 func (c *Client) AsColours_Submit(ctx context.Context, args AsColoursArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "as_colours", args, plan, c.options(opts)...)
@@ -618,6 +632,13 @@ func (c *Client) AsColours_Result(ctx context.Context, id string, opts ...snakep
 	var out []map[string]Colour
 	err := c.jobResult(ctx, "as_colours", id, &out, opts)
 	return out, err
+}
+
+// AsColours_Args reads the arguments in the record of a job of the tool as_colours.
+func (c *Client) AsColours_Args(ctx context.Context, id string) (AsColoursArgs, error) {
+	var args AsColoursArgs
+	err := c.jobArgs(ctx, "as_colours", id, &args)
+	return args, err
 }
 
 // CheckToolsTool_Submit stores a job that calls the tool check_tools, as [snakepit.Submit] does.
@@ -642,6 +663,13 @@ func (c *Client) Defaults_Result(ctx context.Context, id string, opts ...snakepi
 	return out, err
 }
 
+// Defaults_Args reads the arguments in the record of a job of the tool defaults.
+func (c *Client) Defaults_Args(ctx context.Context, id string) (DefaultsArgs, error) {
+	var args DefaultsArgs
+	err := c.jobArgs(ctx, "defaults", id, &args)
+	return args, err
+}
+
 // EchoAddress_Submit stores a job that calls the tool echo.address, as [snakepit.Submit] does.
 func (c *Client) EchoAddress_Submit(ctx context.Context, args EchoAddressArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.address", args, plan, c.options(opts)...)
@@ -652,6 +680,13 @@ func (c *Client) EchoAddress_Result(ctx context.Context, id string, opts ...snak
 	var out string
 	err := c.jobResult(ctx, "echo.address", id, &out, opts)
 	return out, err
+}
+
+// EchoAddress_Args reads the arguments in the record of a job of the tool echo.address.
+func (c *Client) EchoAddress_Args(ctx context.Context, id string) (EchoAddressArgs, error) {
+	var args EchoAddressArgs
+	err := c.jobArgs(ctx, "echo.address", id, &args)
+	return args, err
 }
 
 // EchoAlias_Submit stores a job that calls the tool echo.alias, as [snakepit.Submit] does.
@@ -666,6 +701,13 @@ func (c *Client) EchoAlias_Result(ctx context.Context, id string, opts ...snakep
 	return out, err
 }
 
+// EchoAlias_Args reads the arguments in the record of a job of the tool echo.alias.
+func (c *Client) EchoAlias_Args(ctx context.Context, id string) (EchoAliasArgs, error) {
+	var args EchoAliasArgs
+	err := c.jobArgs(ctx, "echo.alias", id, &args)
+	return args, err
+}
+
 // EchoAliases_Submit stores a job that calls the tool echo.aliases, as [snakepit.Submit] does.
 func (c *Client) EchoAliases_Submit(ctx context.Context, args EchoAliasesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.aliases", args, plan, c.options(opts)...)
@@ -676,6 +718,13 @@ func (c *Client) EchoAliases_Result(ctx context.Context, id string, opts ...snak
 	var out User
 	err := c.jobResult(ctx, "echo.aliases", id, &out, opts)
 	return out, err
+}
+
+// EchoAliases_Args reads the arguments in the record of a job of the tool echo.aliases.
+func (c *Client) EchoAliases_Args(ctx context.Context, id string) (EchoAliasesArgs, error) {
+	var args EchoAliasesArgs
+	err := c.jobArgs(ctx, "echo.aliases", id, &args)
+	return args, err
 }
 
 // EchoAny_Submit stores a job that calls the tool echo.any, as [snakepit.Submit] does.
@@ -690,6 +739,13 @@ func (c *Client) EchoAny_Result(ctx context.Context, id string, opts ...snakepit
 	return out, err
 }
 
+// EchoAny_Args reads the arguments in the record of a job of the tool echo.any.
+func (c *Client) EchoAny_Args(ctx context.Context, id string) (EchoAnyArgs, error) {
+	var args EchoAnyArgs
+	err := c.jobArgs(ctx, "echo.any", id, &args)
+	return args, err
+}
+
 // EchoArray_Submit stores a job that calls the tool echo.array, as [snakepit.Submit] does.
 func (c *Client) EchoArray_Submit(ctx context.Context, args EchoArrayArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.array", args, plan, c.options(opts)...)
@@ -700,6 +756,13 @@ func (c *Client) EchoArray_Result(ctx context.Context, id string, opts ...snakep
 	var out values.Array
 	err := c.jobResult(ctx, "echo.array", id, &out, opts)
 	return out, err
+}
+
+// EchoArray_Args reads the arguments in the record of a job of the tool echo.array.
+func (c *Client) EchoArray_Args(ctx context.Context, id string) (EchoArrayArgs, error) {
+	var args EchoArrayArgs
+	err := c.jobArgs(ctx, "echo.array", id, &args)
+	return args, err
 }
 
 // EchoArrayLike_Submit stores a job that calls the tool echo.array_like, as [snakepit.Submit] does.
@@ -714,6 +777,13 @@ func (c *Client) EchoArrayLike_Result(ctx context.Context, id string, opts ...sn
 	return out, err
 }
 
+// EchoArrayLike_Args reads the arguments in the record of a job of the tool echo.array_like.
+func (c *Client) EchoArrayLike_Args(ctx context.Context, id string) (EchoArrayLikeArgs, error) {
+	var args EchoArrayLikeArgs
+	err := c.jobArgs(ctx, "echo.array_like", id, &args)
+	return args, err
+}
+
 // EchoAttrs_Submit stores a job that calls the tool echo.attrs, as [snakepit.Submit] does.
 func (c *Client) EchoAttrs_Submit(ctx context.Context, args EchoAttrsArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.attrs", args, plan, c.options(opts)...)
@@ -724,6 +794,13 @@ func (c *Client) EchoAttrs_Result(ctx context.Context, id string, opts ...snakep
 	var out Part
 	err := c.jobResult(ctx, "echo.attrs", id, &out, opts)
 	return out, err
+}
+
+// EchoAttrs_Args reads the arguments in the record of a job of the tool echo.attrs.
+func (c *Client) EchoAttrs_Args(ctx context.Context, id string) (EchoAttrsArgs, error) {
+	var args EchoAttrsArgs
+	err := c.jobArgs(ctx, "echo.attrs", id, &args)
+	return args, err
 }
 
 // EchoBase_Submit stores a job that calls the tool echo.base, as [snakepit.Submit] does.
@@ -738,6 +815,13 @@ func (c *Client) EchoBase_Result(ctx context.Context, id string, opts ...snakepi
 	return out, err
 }
 
+// EchoBase_Args reads the arguments in the record of a job of the tool echo.base.
+func (c *Client) EchoBase_Args(ctx context.Context, id string) (EchoBaseArgs, error) {
+	var args EchoBaseArgs
+	err := c.jobArgs(ctx, "echo.base", id, &args)
+	return args, err
+}
+
 // EchoBool_Submit stores a job that calls the tool echo.bool, as [snakepit.Submit] does.
 func (c *Client) EchoBool_Submit(ctx context.Context, args EchoBoolArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.bool", args, plan, c.options(opts)...)
@@ -748,6 +832,13 @@ func (c *Client) EchoBool_Result(ctx context.Context, id string, opts ...snakepi
 	var out bool
 	err := c.jobResult(ctx, "echo.bool", id, &out, opts)
 	return out, err
+}
+
+// EchoBool_Args reads the arguments in the record of a job of the tool echo.bool.
+func (c *Client) EchoBool_Args(ctx context.Context, id string) (EchoBoolArgs, error) {
+	var args EchoBoolArgs
+	err := c.jobArgs(ctx, "echo.bool", id, &args)
+	return args, err
 }
 
 // EchoBools_Submit stores a job that calls the tool echo.bools, as [snakepit.Submit] does.
@@ -762,6 +853,13 @@ func (c *Client) EchoBools_Result(ctx context.Context, id string, opts ...snakep
 	return out, err
 }
 
+// EchoBools_Args reads the arguments in the record of a job of the tool echo.bools.
+func (c *Client) EchoBools_Args(ctx context.Context, id string) (EchoBoolsArgs, error) {
+	var args EchoBoolsArgs
+	err := c.jobArgs(ctx, "echo.bools", id, &args)
+	return args, err
+}
+
 // EchoBounded_Submit stores a job that calls the tool echo.bounded, as [snakepit.Submit] does.
 func (c *Client) EchoBounded_Submit(ctx context.Context, args EchoBoundedArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.bounded", args, plan, c.options(opts)...)
@@ -772,6 +870,13 @@ func (c *Client) EchoBounded_Result(ctx context.Context, id string, opts ...snak
 	var out int
 	err := c.jobResult(ctx, "echo.bounded", id, &out, opts)
 	return out, err
+}
+
+// EchoBounded_Args reads the arguments in the record of a job of the tool echo.bounded.
+func (c *Client) EchoBounded_Args(ctx context.Context, id string) (EchoBoundedArgs, error) {
+	var args EchoBoundedArgs
+	err := c.jobArgs(ctx, "echo.bounded", id, &args)
+	return args, err
 }
 
 // EchoByteStrings_Submit stores a job that calls the tool echo.byte_strings, as [snakepit.Submit] does.
@@ -786,6 +891,13 @@ func (c *Client) EchoByteStrings_Result(ctx context.Context, id string, opts ...
 	return out, err
 }
 
+// EchoByteStrings_Args reads the arguments in the record of a job of the tool echo.byte_strings.
+func (c *Client) EchoByteStrings_Args(ctx context.Context, id string) (EchoByteStringsArgs, error) {
+	var args EchoByteStringsArgs
+	err := c.jobArgs(ctx, "echo.byte_strings", id, &args)
+	return args, err
+}
+
 // EchoBytearray_Submit stores a job that calls the tool echo.bytearray, as [snakepit.Submit] does.
 func (c *Client) EchoBytearray_Submit(ctx context.Context, args EchoBytearrayArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.bytearray", args, plan, c.options(opts)...)
@@ -796,6 +908,13 @@ func (c *Client) EchoBytearray_Result(ctx context.Context, id string, opts ...sn
 	var out []byte
 	err := c.jobResult(ctx, "echo.bytearray", id, &out, opts)
 	return out, err
+}
+
+// EchoBytearray_Args reads the arguments in the record of a job of the tool echo.bytearray.
+func (c *Client) EchoBytearray_Args(ctx context.Context, id string) (EchoBytearrayArgs, error) {
+	var args EchoBytearrayArgs
+	err := c.jobArgs(ctx, "echo.bytearray", id, &args)
+	return args, err
 }
 
 // EchoBytes_Submit stores a job that calls the tool echo.bytes, as [snakepit.Submit] does.
@@ -810,6 +929,13 @@ func (c *Client) EchoBytes_Result(ctx context.Context, id string, opts ...snakep
 	return out, err
 }
 
+// EchoBytes_Args reads the arguments in the record of a job of the tool echo.bytes.
+func (c *Client) EchoBytes_Args(ctx context.Context, id string) (EchoBytesArgs, error) {
+	var args EchoBytesArgs
+	err := c.jobArgs(ctx, "echo.bytes", id, &args)
+	return args, err
+}
+
 // EchoBytesKeys_Submit stores a job that calls the tool echo.bytes_keys, as [snakepit.Submit] does.
 func (c *Client) EchoBytesKeys_Submit(ctx context.Context, args EchoBytesKeysArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.bytes_keys", args, plan, c.options(opts)...)
@@ -820,6 +946,13 @@ func (c *Client) EchoBytesKeys_Result(ctx context.Context, id string, opts ...sn
 	var out values.Map
 	err := c.jobResult(ctx, "echo.bytes_keys", id, &out, opts)
 	return out, err
+}
+
+// EchoBytesKeys_Args reads the arguments in the record of a job of the tool echo.bytes_keys.
+func (c *Client) EchoBytesKeys_Args(ctx context.Context, id string) (EchoBytesKeysArgs, error) {
+	var args EchoBytesKeysArgs
+	err := c.jobArgs(ctx, "echo.bytes_keys", id, &args)
+	return args, err
 }
 
 // EchoChecked_Submit stores a job that calls the tool echo.checked, as [snakepit.Submit] does.
@@ -834,6 +967,13 @@ func (c *Client) EchoChecked_Result(ctx context.Context, id string, opts ...snak
 	return out, err
 }
 
+// EchoChecked_Args reads the arguments in the record of a job of the tool echo.checked.
+func (c *Client) EchoChecked_Args(ctx context.Context, id string) (EchoCheckedArgs, error) {
+	var args EchoCheckedArgs
+	err := c.jobArgs(ctx, "echo.checked", id, &args)
+	return args, err
+}
+
 // EchoComplex_Submit stores a job that calls the tool echo.complex, as [snakepit.Submit] does.
 func (c *Client) EchoComplex_Submit(ctx context.Context, args EchoComplexArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.complex", args, plan, c.options(opts)...)
@@ -844,6 +984,13 @@ func (c *Client) EchoComplex_Result(ctx context.Context, id string, opts ...snak
 	var out complex128
 	err := c.jobResult(ctx, "echo.complex", id, &out, opts)
 	return out, err
+}
+
+// EchoComplex_Args reads the arguments in the record of a job of the tool echo.complex.
+func (c *Client) EchoComplex_Args(ctx context.Context, id string) (EchoComplexArgs, error) {
+	var args EchoComplexArgs
+	err := c.jobArgs(ctx, "echo.complex", id, &args)
+	return args, err
 }
 
 // EchoConfigured_Submit stores a job that calls the tool echo.configured, as [snakepit.Submit] does.
@@ -858,6 +1005,13 @@ func (c *Client) EchoConfigured_Result(ctx context.Context, id string, opts ...s
 	return out, err
 }
 
+// EchoConfigured_Args reads the arguments in the record of a job of the tool echo.configured.
+func (c *Client) EchoConfigured_Args(ctx context.Context, id string) (EchoConfiguredArgs, error) {
+	var args EchoConfiguredArgs
+	err := c.jobArgs(ctx, "echo.configured", id, &args)
+	return args, err
+}
+
 // EchoCounter_Submit stores a job that calls the tool echo.counter, as [snakepit.Submit] does.
 func (c *Client) EchoCounter_Submit(ctx context.Context, args EchoCounterArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.counter", args, plan, c.options(opts)...)
@@ -868,6 +1022,13 @@ func (c *Client) EchoCounter_Result(ctx context.Context, id string, opts ...snak
 	var out map[string]int
 	err := c.jobResult(ctx, "echo.counter", id, &out, opts)
 	return out, err
+}
+
+// EchoCounter_Args reads the arguments in the record of a job of the tool echo.counter.
+func (c *Client) EchoCounter_Args(ctx context.Context, id string) (EchoCounterArgs, error) {
+	var args EchoCounterArgs
+	err := c.jobArgs(ctx, "echo.counter", id, &args)
+	return args, err
 }
 
 // EchoDataclass_Submit stores a job that calls the tool echo.dataclass, as [snakepit.Submit] does.
@@ -882,6 +1043,13 @@ func (c *Client) EchoDataclass_Result(ctx context.Context, id string, opts ...sn
 	return out, err
 }
 
+// EchoDataclass_Args reads the arguments in the record of a job of the tool echo.dataclass.
+func (c *Client) EchoDataclass_Args(ctx context.Context, id string) (EchoDataclassArgs, error) {
+	var args EchoDataclassArgs
+	err := c.jobArgs(ctx, "echo.dataclass", id, &args)
+	return args, err
+}
+
 // EchoDate_Submit stores a job that calls the tool echo.date, as [snakepit.Submit] does.
 func (c *Client) EchoDate_Submit(ctx context.Context, args EchoDateArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.date", args, plan, c.options(opts)...)
@@ -892,6 +1060,13 @@ func (c *Client) EchoDate_Result(ctx context.Context, id string, opts ...snakepi
 	var out values.Date
 	err := c.jobResult(ctx, "echo.date", id, &out, opts)
 	return out, err
+}
+
+// EchoDate_Args reads the arguments in the record of a job of the tool echo.date.
+func (c *Client) EchoDate_Args(ctx context.Context, id string) (EchoDateArgs, error) {
+	var args EchoDateArgs
+	err := c.jobArgs(ctx, "echo.date", id, &args)
+	return args, err
 }
 
 // EchoDatetime_Submit stores a job that calls the tool echo.datetime, as [snakepit.Submit] does.
@@ -906,6 +1081,13 @@ func (c *Client) EchoDatetime_Result(ctx context.Context, id string, opts ...sna
 	return out, err
 }
 
+// EchoDatetime_Args reads the arguments in the record of a job of the tool echo.datetime.
+func (c *Client) EchoDatetime_Args(ctx context.Context, id string) (EchoDatetimeArgs, error) {
+	var args EchoDatetimeArgs
+	err := c.jobArgs(ctx, "echo.datetime", id, &args)
+	return args, err
+}
+
 // EchoDecimal_Submit stores a job that calls the tool echo.decimal, as [snakepit.Submit] does.
 func (c *Client) EchoDecimal_Submit(ctx context.Context, args EchoDecimalArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.decimal", args, plan, c.options(opts)...)
@@ -916,6 +1098,13 @@ func (c *Client) EchoDecimal_Result(ctx context.Context, id string, opts ...snak
 	var out values.Decimal
 	err := c.jobResult(ctx, "echo.decimal", id, &out, opts)
 	return out, err
+}
+
+// EchoDecimal_Args reads the arguments in the record of a job of the tool echo.decimal.
+func (c *Client) EchoDecimal_Args(ctx context.Context, id string) (EchoDecimalArgs, error) {
+	var args EchoDecimalArgs
+	err := c.jobArgs(ctx, "echo.decimal", id, &args)
+	return args, err
 }
 
 // EchoDefaultdict_Submit stores a job that calls the tool echo.defaultdict, as [snakepit.Submit] does.
@@ -930,6 +1119,13 @@ func (c *Client) EchoDefaultdict_Result(ctx context.Context, id string, opts ...
 	return out, err
 }
 
+// EchoDefaultdict_Args reads the arguments in the record of a job of the tool echo.defaultdict.
+func (c *Client) EchoDefaultdict_Args(ctx context.Context, id string) (EchoDefaultdictArgs, error) {
+	var args EchoDefaultdictArgs
+	err := c.jobArgs(ctx, "echo.defaultdict", id, &args)
+	return args, err
+}
+
 // EchoDeque_Submit stores a job that calls the tool echo.deque, as [snakepit.Submit] does.
 func (c *Client) EchoDeque_Submit(ctx context.Context, args EchoDequeArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.deque", args, plan, c.options(opts)...)
@@ -940,6 +1136,13 @@ func (c *Client) EchoDeque_Result(ctx context.Context, id string, opts ...snakep
 	var out []int
 	err := c.jobResult(ctx, "echo.deque", id, &out, opts)
 	return out, err
+}
+
+// EchoDeque_Args reads the arguments in the record of a job of the tool echo.deque.
+func (c *Client) EchoDeque_Args(ctx context.Context, id string) (EchoDequeArgs, error) {
+	var args EchoDequeArgs
+	err := c.jobArgs(ctx, "echo.deque", id, &args)
+	return args, err
 }
 
 // EchoDict_Submit stores a job that calls the tool echo.dict, as [snakepit.Submit] does.
@@ -954,6 +1157,13 @@ func (c *Client) EchoDict_Result(ctx context.Context, id string, opts ...snakepi
 	return out, err
 }
 
+// EchoDict_Args reads the arguments in the record of a job of the tool echo.dict.
+func (c *Client) EchoDict_Args(ctx context.Context, id string) (EchoDictArgs, error) {
+	var args EchoDictArgs
+	err := c.jobArgs(ctx, "echo.dict", id, &args)
+	return args, err
+}
+
 // EchoEndless_Submit stores a job that calls the tool echo.endless, as [snakepit.Submit] does.
 func (c *Client) EchoEndless_Submit(ctx context.Context, args EchoEndlessArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.endless", args, plan, c.options(opts)...)
@@ -964,6 +1174,13 @@ func (c *Client) EchoEndless_Result(ctx context.Context, id string, opts ...snak
 	var out *Endless
 	err := c.jobResult(ctx, "echo.endless", id, &out, opts)
 	return out, err
+}
+
+// EchoEndless_Args reads the arguments in the record of a job of the tool echo.endless.
+func (c *Client) EchoEndless_Args(ctx context.Context, id string) (EchoEndlessArgs, error) {
+	var args EchoEndlessArgs
+	err := c.jobArgs(ctx, "echo.endless", id, &args)
+	return args, err
 }
 
 // EchoEnum_Submit stores a job that calls the tool echo.enum, as [snakepit.Submit] does.
@@ -978,6 +1195,13 @@ func (c *Client) EchoEnum_Result(ctx context.Context, id string, opts ...snakepi
 	return out, err
 }
 
+// EchoEnum_Args reads the arguments in the record of a job of the tool echo.enum.
+func (c *Client) EchoEnum_Args(ctx context.Context, id string) (EchoEnumArgs, error) {
+	var args EchoEnumArgs
+	err := c.jobArgs(ctx, "echo.enum", id, &args)
+	return args, err
+}
+
 // EchoEnumKeys_Submit stores a job that calls the tool echo.enum_keys, as [snakepit.Submit] does.
 func (c *Client) EchoEnumKeys_Submit(ctx context.Context, args EchoEnumKeysArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.enum_keys", args, plan, c.options(opts)...)
@@ -988,6 +1212,13 @@ func (c *Client) EchoEnumKeys_Result(ctx context.Context, id string, opts ...sna
 	var out map[Colour]int
 	err := c.jobResult(ctx, "echo.enum_keys", id, &out, opts)
 	return out, err
+}
+
+// EchoEnumKeys_Args reads the arguments in the record of a job of the tool echo.enum_keys.
+func (c *Client) EchoEnumKeys_Args(ctx context.Context, id string) (EchoEnumKeysArgs, error) {
+	var args EchoEnumKeysArgs
+	err := c.jobArgs(ctx, "echo.enum_keys", id, &args)
+	return args, err
 }
 
 // EchoFile_Submit stores a job that calls the tool echo.file, as [snakepit.Submit] does.
@@ -1002,6 +1233,13 @@ func (c *Client) EchoFile_Result(ctx context.Context, id string, opts ...snakepi
 	return out, err
 }
 
+// EchoFile_Args reads the arguments in the record of a job of the tool echo.file.
+func (c *Client) EchoFile_Args(ctx context.Context, id string) (EchoFileArgs, error) {
+	var args EchoFileArgs
+	err := c.jobArgs(ctx, "echo.file", id, &args)
+	return args, err
+}
+
 // EchoFlag_Submit stores a job that calls the tool echo.flag, as [snakepit.Submit] does.
 func (c *Client) EchoFlag_Submit(ctx context.Context, args EchoFlagArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.flag", args, plan, c.options(opts)...)
@@ -1012,6 +1250,13 @@ func (c *Client) EchoFlag_Result(ctx context.Context, id string, opts ...snakepi
 	var out Right
 	err := c.jobResult(ctx, "echo.flag", id, &out, opts)
 	return out, err
+}
+
+// EchoFlag_Args reads the arguments in the record of a job of the tool echo.flag.
+func (c *Client) EchoFlag_Args(ctx context.Context, id string) (EchoFlagArgs, error) {
+	var args EchoFlagArgs
+	err := c.jobArgs(ctx, "echo.flag", id, &args)
+	return args, err
 }
 
 // EchoFloat_Submit stores a job that calls the tool echo.float, as [snakepit.Submit] does.
@@ -1026,6 +1271,13 @@ func (c *Client) EchoFloat_Result(ctx context.Context, id string, opts ...snakep
 	return out, err
 }
 
+// EchoFloat_Args reads the arguments in the record of a job of the tool echo.float.
+func (c *Client) EchoFloat_Args(ctx context.Context, id string) (EchoFloatArgs, error) {
+	var args EchoFloatArgs
+	err := c.jobArgs(ctx, "echo.float", id, &args)
+	return args, err
+}
+
 // EchoForward_Submit stores a job that calls the tool echo.forward, as [snakepit.Submit] does.
 func (c *Client) EchoForward_Submit(ctx context.Context, args EchoForwardArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.forward", args, plan, c.options(opts)...)
@@ -1036,6 +1288,13 @@ func (c *Client) EchoForward_Result(ctx context.Context, id string, opts ...snak
 	var out Owner
 	err := c.jobResult(ctx, "echo.forward", id, &out, opts)
 	return out, err
+}
+
+// EchoForward_Args reads the arguments in the record of a job of the tool echo.forward.
+func (c *Client) EchoForward_Args(ctx context.Context, id string) (EchoForwardArgs, error) {
+	var args EchoForwardArgs
+	err := c.jobArgs(ctx, "echo.forward", id, &args)
+	return args, err
 }
 
 // EchoFraction_Submit stores a job that calls the tool echo.fraction, as [snakepit.Submit] does.
@@ -1050,6 +1309,13 @@ func (c *Client) EchoFraction_Result(ctx context.Context, id string, opts ...sna
 	return out, err
 }
 
+// EchoFraction_Args reads the arguments in the record of a job of the tool echo.fraction.
+func (c *Client) EchoFraction_Args(ctx context.Context, id string) (EchoFractionArgs, error) {
+	var args EchoFractionArgs
+	err := c.jobArgs(ctx, "echo.fraction", id, &args)
+	return args, err
+}
+
 // EchoFrozenset_Submit stores a job that calls the tool echo.frozenset, as [snakepit.Submit] does.
 func (c *Client) EchoFrozenset_Submit(ctx context.Context, args EchoFrozensetArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.frozenset", args, plan, c.options(opts)...)
@@ -1060,6 +1326,13 @@ func (c *Client) EchoFrozenset_Result(ctx context.Context, id string, opts ...sn
 	var out []string
 	err := c.jobResult(ctx, "echo.frozenset", id, &out, opts)
 	return out, err
+}
+
+// EchoFrozenset_Args reads the arguments in the record of a job of the tool echo.frozenset.
+func (c *Client) EchoFrozenset_Args(ctx context.Context, id string) (EchoFrozensetArgs, error) {
+	var args EchoFrozensetArgs
+	err := c.jobArgs(ctx, "echo.frozenset", id, &args)
+	return args, err
 }
 
 // EchoGeneric_Submit stores a job that calls the tool echo.generic, as [snakepit.Submit] does.
@@ -1074,6 +1347,13 @@ func (c *Client) EchoGeneric_Result(ctx context.Context, id string, opts ...snak
 	return out, err
 }
 
+// EchoGeneric_Args reads the arguments in the record of a job of the tool echo.generic.
+func (c *Client) EchoGeneric_Args(ctx context.Context, id string) (EchoGenericArgs, error) {
+	var args EchoGenericArgs
+	err := c.jobArgs(ctx, "echo.generic", id, &args)
+	return args, err
+}
+
 // EchoHalves_Submit stores a job that calls the tool echo.halves, as [snakepit.Submit] does.
 func (c *Client) EchoHalves_Submit(ctx context.Context, args EchoHalvesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.halves", args, plan, c.options(opts)...)
@@ -1084,6 +1364,13 @@ func (c *Client) EchoHalves_Result(ctx context.Context, id string, opts ...snake
 	var out []float32
 	err := c.jobResult(ctx, "echo.halves", id, &out, opts)
 	return out, err
+}
+
+// EchoHalves_Args reads the arguments in the record of a job of the tool echo.halves.
+func (c *Client) EchoHalves_Args(ctx context.Context, id string) (EchoHalvesArgs, error) {
+	var args EchoHalvesArgs
+	err := c.jobArgs(ctx, "echo.halves", id, &args)
+	return args, err
 }
 
 // EchoImage_Submit stores a job that calls the tool echo.image, as [snakepit.Submit] does.
@@ -1098,6 +1385,13 @@ func (c *Client) EchoImage_Result(ctx context.Context, id string, opts ...snakep
 	return out, err
 }
 
+// EchoImage_Args reads the arguments in the record of a job of the tool echo.image.
+func (c *Client) EchoImage_Args(ctx context.Context, id string) (EchoImageArgs, error) {
+	var args EchoImageArgs
+	err := c.jobArgs(ctx, "echo.image", id, &args)
+	return args, err
+}
+
 // EchoInitVar_Submit stores a job that calls the tool echo.init_var, as [snakepit.Submit] does.
 func (c *Client) EchoInitVar_Submit(ctx context.Context, args EchoInitVarArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.init_var", args, plan, c.options(opts)...)
@@ -1108,6 +1402,13 @@ func (c *Client) EchoInitVar_Result(ctx context.Context, id string, opts ...snak
 	var out Scaled
 	err := c.jobResult(ctx, "echo.init_var", id, &out, opts)
 	return out, err
+}
+
+// EchoInitVar_Args reads the arguments in the record of a job of the tool echo.init_var.
+func (c *Client) EchoInitVar_Args(ctx context.Context, id string) (EchoInitVarArgs, error) {
+	var args EchoInitVarArgs
+	err := c.jobArgs(ctx, "echo.init_var", id, &args)
+	return args, err
 }
 
 // EchoInt_Submit stores a job that calls the tool echo.int, as [snakepit.Submit] does.
@@ -1122,6 +1423,13 @@ func (c *Client) EchoInt_Result(ctx context.Context, id string, opts ...snakepit
 	return out, err
 }
 
+// EchoInt_Args reads the arguments in the record of a job of the tool echo.int.
+func (c *Client) EchoInt_Args(ctx context.Context, id string) (EchoIntArgs, error) {
+	var args EchoIntArgs
+	err := c.jobArgs(ctx, "echo.int", id, &args)
+	return args, err
+}
+
 // EchoInt32_Submit stores a job that calls the tool echo.int32, as [snakepit.Submit] does.
 func (c *Client) EchoInt32_Submit(ctx context.Context, args EchoInt32Args, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.int32", args, plan, c.options(opts)...)
@@ -1132,6 +1440,13 @@ func (c *Client) EchoInt32_Result(ctx context.Context, id string, opts ...snakep
 	var out int32
 	err := c.jobResult(ctx, "echo.int32", id, &out, opts)
 	return out, err
+}
+
+// EchoInt32_Args reads the arguments in the record of a job of the tool echo.int32.
+func (c *Client) EchoInt32_Args(ctx context.Context, id string) (EchoInt32Args, error) {
+	var args EchoInt32Args
+	err := c.jobArgs(ctx, "echo.int32", id, &args)
+	return args, err
 }
 
 // EchoIntKeys_Submit stores a job that calls the tool echo.int_keys, as [snakepit.Submit] does.
@@ -1146,6 +1461,13 @@ func (c *Client) EchoIntKeys_Result(ctx context.Context, id string, opts ...snak
 	return out, err
 }
 
+// EchoIntKeys_Args reads the arguments in the record of a job of the tool echo.int_keys.
+func (c *Client) EchoIntKeys_Args(ctx context.Context, id string) (EchoIntKeysArgs, error) {
+	var args EchoIntKeysArgs
+	err := c.jobArgs(ctx, "echo.int_keys", id, &args)
+	return args, err
+}
+
 // EchoInts_Submit stores a job that calls the tool echo.ints, as [snakepit.Submit] does.
 func (c *Client) EchoInts_Submit(ctx context.Context, args EchoIntsArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.ints", args, plan, c.options(opts)...)
@@ -1156,6 +1478,13 @@ func (c *Client) EchoInts_Result(ctx context.Context, id string, opts ...snakepi
 	var out []int64
 	err := c.jobResult(ctx, "echo.ints", id, &out, opts)
 	return out, err
+}
+
+// EchoInts_Args reads the arguments in the record of a job of the tool echo.ints.
+func (c *Client) EchoInts_Args(ctx context.Context, id string) (EchoIntsArgs, error) {
+	var args EchoIntsArgs
+	err := c.jobArgs(ctx, "echo.ints", id, &args)
+	return args, err
 }
 
 // EchoIterable_Submit stores a job that calls the tool echo.iterable, as [snakepit.Submit] does.
@@ -1170,6 +1499,13 @@ func (c *Client) EchoIterable_Result(ctx context.Context, id string, opts ...sna
 	return out, err
 }
 
+// EchoIterable_Args reads the arguments in the record of a job of the tool echo.iterable.
+func (c *Client) EchoIterable_Args(ctx context.Context, id string) (EchoIterableArgs, error) {
+	var args EchoIterableArgs
+	err := c.jobArgs(ctx, "echo.iterable", id, &args)
+	return args, err
+}
+
 // EchoList_Submit stores a job that calls the tool echo.list, as [snakepit.Submit] does.
 func (c *Client) EchoList_Submit(ctx context.Context, args EchoListArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.list", args, plan, c.options(opts)...)
@@ -1180,6 +1516,13 @@ func (c *Client) EchoList_Result(ctx context.Context, id string, opts ...snakepi
 	var out []string
 	err := c.jobResult(ctx, "echo.list", id, &out, opts)
 	return out, err
+}
+
+// EchoList_Args reads the arguments in the record of a job of the tool echo.list.
+func (c *Client) EchoList_Args(ctx context.Context, id string) (EchoListArgs, error) {
+	var args EchoListArgs
+	err := c.jobArgs(ctx, "echo.list", id, &args)
+	return args, err
 }
 
 // EchoLiteral_Submit stores a job that calls the tool echo.literal, as [snakepit.Submit] does.
@@ -1194,6 +1537,13 @@ func (c *Client) EchoLiteral_Result(ctx context.Context, id string, opts ...snak
 	return out, err
 }
 
+// EchoLiteral_Args reads the arguments in the record of a job of the tool echo.literal.
+func (c *Client) EchoLiteral_Args(ctx context.Context, id string) (EchoLiteralArgs, error) {
+	var args EchoLiteralArgs
+	err := c.jobArgs(ctx, "echo.literal", id, &args)
+	return args, err
+}
+
 // EchoMapping_Submit stores a job that calls the tool echo.mapping, as [snakepit.Submit] does.
 func (c *Client) EchoMapping_Submit(ctx context.Context, args EchoMappingArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.mapping", args, plan, c.options(opts)...)
@@ -1204,6 +1554,13 @@ func (c *Client) EchoMapping_Result(ctx context.Context, id string, opts ...snak
 	var out map[string]int
 	err := c.jobResult(ctx, "echo.mapping", id, &out, opts)
 	return out, err
+}
+
+// EchoMapping_Args reads the arguments in the record of a job of the tool echo.mapping.
+func (c *Client) EchoMapping_Args(ctx context.Context, id string) (EchoMappingArgs, error) {
+	var args EchoMappingArgs
+	err := c.jobArgs(ctx, "echo.mapping", id, &args)
+	return args, err
 }
 
 // EchoMatrix_Submit stores a job that calls the tool echo.matrix, as [snakepit.Submit] does.
@@ -1218,6 +1575,13 @@ func (c *Client) EchoMatrix_Result(ctx context.Context, id string, opts ...snake
 	return out, err
 }
 
+// EchoMatrix_Args reads the arguments in the record of a job of the tool echo.matrix.
+func (c *Client) EchoMatrix_Args(ctx context.Context, id string) (EchoMatrixArgs, error) {
+	var args EchoMatrixArgs
+	err := c.jobArgs(ctx, "echo.matrix", id, &args)
+	return args, err
+}
+
 // EchoMemoryFile_Submit stores a job that calls the tool echo.memory_file, as [snakepit.Submit] does.
 func (c *Client) EchoMemoryFile_Submit(ctx context.Context, args EchoMemoryFileArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.memory_file", args, plan, c.options(opts)...)
@@ -1228,6 +1592,13 @@ func (c *Client) EchoMemoryFile_Result(ctx context.Context, id string, opts ...s
 	var out []byte
 	err := c.jobResult(ctx, "echo.memory_file", id, &out, opts)
 	return out, err
+}
+
+// EchoMemoryFile_Args reads the arguments in the record of a job of the tool echo.memory_file.
+func (c *Client) EchoMemoryFile_Args(ctx context.Context, id string) (EchoMemoryFileArgs, error) {
+	var args EchoMemoryFileArgs
+	err := c.jobArgs(ctx, "echo.memory_file", id, &args)
+	return args, err
 }
 
 // EchoMemoryview_Submit stores a job that calls the tool echo.memoryview, as [snakepit.Submit] does.
@@ -1242,6 +1613,13 @@ func (c *Client) EchoMemoryview_Result(ctx context.Context, id string, opts ...s
 	return out, err
 }
 
+// EchoMemoryview_Args reads the arguments in the record of a job of the tool echo.memoryview.
+func (c *Client) EchoMemoryview_Args(ctx context.Context, id string) (EchoMemoryviewArgs, error) {
+	var args EchoMemoryviewArgs
+	err := c.jobArgs(ctx, "echo.memoryview", id, &args)
+	return args, err
+}
+
 // EchoModel_Submit stores a job that calls the tool echo.model, as [snakepit.Submit] does.
 func (c *Client) EchoModel_Submit(ctx context.Context, args EchoModelArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.model", args, plan, c.options(opts)...)
@@ -1252,6 +1630,13 @@ func (c *Client) EchoModel_Result(ctx context.Context, id string, opts ...snakep
 	var out Record
 	err := c.jobResult(ctx, "echo.model", id, &out, opts)
 	return out, err
+}
+
+// EchoModel_Args reads the arguments in the record of a job of the tool echo.model.
+func (c *Client) EchoModel_Args(ctx context.Context, id string) (EchoModelArgs, error) {
+	var args EchoModelArgs
+	err := c.jobArgs(ctx, "echo.model", id, &args)
+	return args, err
 }
 
 // EchoNamedTuple_Submit stores a job that calls the tool echo.named_tuple, as [snakepit.Submit] does.
@@ -1266,6 +1651,13 @@ func (c *Client) EchoNamedTuple_Result(ctx context.Context, id string, opts ...s
 	return out, err
 }
 
+// EchoNamedTuple_Args reads the arguments in the record of a job of the tool echo.named_tuple.
+func (c *Client) EchoNamedTuple_Args(ctx context.Context, id string) (EchoNamedTupleArgs, error) {
+	var args EchoNamedTupleArgs
+	err := c.jobArgs(ctx, "echo.named_tuple", id, &args)
+	return args, err
+}
+
 // EchoNames_Submit stores a job that calls the tool echo.names, as [snakepit.Submit] does.
 func (c *Client) EchoNames_Submit(ctx context.Context, args EchoNamesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.names", args, plan, c.options(opts)...)
@@ -1276,6 +1668,13 @@ func (c *Client) EchoNames_Result(ctx context.Context, id string, opts ...snakep
 	var out Client2
 	err := c.jobResult(ctx, "echo.names", id, &out, opts)
 	return out, err
+}
+
+// EchoNames_Args reads the arguments in the record of a job of the tool echo.names.
+func (c *Client) EchoNames_Args(ctx context.Context, id string) (EchoNamesArgs, error) {
+	var args EchoNamesArgs
+	err := c.jobArgs(ctx, "echo.names", id, &args)
+	return args, err
 }
 
 // EchoNdarray_Submit stores a job that calls the tool echo.ndarray, as [snakepit.Submit] does.
@@ -1290,6 +1689,13 @@ func (c *Client) EchoNdarray_Result(ctx context.Context, id string, opts ...snak
 	return out, err
 }
 
+// EchoNdarray_Args reads the arguments in the record of a job of the tool echo.ndarray.
+func (c *Client) EchoNdarray_Args(ctx context.Context, id string) (EchoNdarrayArgs, error) {
+	var args EchoNdarrayArgs
+	err := c.jobArgs(ctx, "echo.ndarray", id, &args)
+	return args, err
+}
+
 // EchoNewType_Submit stores a job that calls the tool echo.new_type, as [snakepit.Submit] does.
 func (c *Client) EchoNewType_Submit(ctx context.Context, args EchoNewTypeArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.new_type", args, plan, c.options(opts)...)
@@ -1302,6 +1708,13 @@ func (c *Client) EchoNewType_Result(ctx context.Context, id string, opts ...snak
 	return out, err
 }
 
+// EchoNewType_Args reads the arguments in the record of a job of the tool echo.new_type.
+func (c *Client) EchoNewType_Args(ctx context.Context, id string) (EchoNewTypeArgs, error) {
+	var args EchoNewTypeArgs
+	err := c.jobArgs(ctx, "echo.new_type", id, &args)
+	return args, err
+}
+
 // EchoNone_Submit stores a job that calls the tool echo.none, as [snakepit.Submit] does.
 func (c *Client) EchoNone_Submit(ctx context.Context, args EchoNoneArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.none", args, plan, c.options(opts)...)
@@ -1310,6 +1723,13 @@ func (c *Client) EchoNone_Submit(ctx context.Context, args EchoNoneArgs, plan sn
 // EchoNone_Result waits for a job of [Client.EchoNone_Submit], as [snakepit.Job.Result] does.
 func (c *Client) EchoNone_Result(ctx context.Context, id string, opts ...snakepit.CallOption) error {
 	return c.jobResult(ctx, "echo.none", id, nil, opts)
+}
+
+// EchoNone_Args reads the arguments in the record of a job of the tool echo.none.
+func (c *Client) EchoNone_Args(ctx context.Context, id string) (EchoNoneArgs, error) {
+	var args EchoNoneArgs
+	err := c.jobArgs(ctx, "echo.none", id, &args)
+	return args, err
 }
 
 // EchoOptional_Submit stores a job that calls the tool echo.optional, as [snakepit.Submit] does.
@@ -1324,6 +1744,13 @@ func (c *Client) EchoOptional_Result(ctx context.Context, id string, opts ...sna
 	return out, err
 }
 
+// EchoOptional_Args reads the arguments in the record of a job of the tool echo.optional.
+func (c *Client) EchoOptional_Args(ctx context.Context, id string) (EchoOptionalArgs, error) {
+	var args EchoOptionalArgs
+	err := c.jobArgs(ctx, "echo.optional", id, &args)
+	return args, err
+}
+
 // EchoPair_Submit stores a job that calls the tool echo.pair, as [snakepit.Submit] does.
 func (c *Client) EchoPair_Submit(ctx context.Context, args EchoPairArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.pair", args, plan, c.options(opts)...)
@@ -1334,6 +1761,13 @@ func (c *Client) EchoPair_Result(ctx context.Context, id string, opts ...snakepi
 	var out [2]int
 	err := c.jobResult(ctx, "echo.pair", id, &out, opts)
 	return out, err
+}
+
+// EchoPair_Args reads the arguments in the record of a job of the tool echo.pair.
+func (c *Client) EchoPair_Args(ctx context.Context, id string) (EchoPairArgs, error) {
+	var args EchoPairArgs
+	err := c.jobArgs(ctx, "echo.pair", id, &args)
+	return args, err
 }
 
 // EchoPandas_Submit stores a job that calls the tool echo.pandas, as [snakepit.Submit] does.
@@ -1348,6 +1782,13 @@ func (c *Client) EchoPandas_Result(ctx context.Context, id string, opts ...snake
 	return out, err
 }
 
+// EchoPandas_Args reads the arguments in the record of a job of the tool echo.pandas.
+func (c *Client) EchoPandas_Args(ctx context.Context, id string) (EchoPandasArgs, error) {
+	var args EchoPandasArgs
+	err := c.jobArgs(ctx, "echo.pandas", id, &args)
+	return args, err
+}
+
 // EchoPath_Submit stores a job that calls the tool echo.path, as [snakepit.Submit] does.
 func (c *Client) EchoPath_Submit(ctx context.Context, args EchoPathArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.path", args, plan, c.options(opts)...)
@@ -1358,6 +1799,13 @@ func (c *Client) EchoPath_Result(ctx context.Context, id string, opts ...snakepi
 	var out string
 	err := c.jobResult(ctx, "echo.path", id, &out, opts)
 	return out, err
+}
+
+// EchoPath_Args reads the arguments in the record of a job of the tool echo.path.
+func (c *Client) EchoPath_Args(ctx context.Context, id string) (EchoPathArgs, error) {
+	var args EchoPathArgs
+	err := c.jobArgs(ctx, "echo.path", id, &args)
+	return args, err
 }
 
 // EchoPattern_Submit stores a job that calls the tool echo.pattern, as [snakepit.Submit] does.
@@ -1372,6 +1820,13 @@ func (c *Client) EchoPattern_Result(ctx context.Context, id string, opts ...snak
 	return out, err
 }
 
+// EchoPattern_Args reads the arguments in the record of a job of the tool echo.pattern.
+func (c *Client) EchoPattern_Args(ctx context.Context, id string) (EchoPatternArgs, error) {
+	var args EchoPatternArgs
+	err := c.jobArgs(ctx, "echo.pattern", id, &args)
+	return args, err
+}
+
 // EchoPixels_Submit stores a job that calls the tool echo.pixels, as [snakepit.Submit] does.
 func (c *Client) EchoPixels_Submit(ctx context.Context, args EchoPixelsArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.pixels", args, plan, c.options(opts)...)
@@ -1382,6 +1837,13 @@ func (c *Client) EchoPixels_Result(ctx context.Context, id string, opts ...snake
 	var out [][][]uint8
 	err := c.jobResult(ctx, "echo.pixels", id, &out, opts)
 	return out, err
+}
+
+// EchoPixels_Args reads the arguments in the record of a job of the tool echo.pixels.
+func (c *Client) EchoPixels_Args(ctx context.Context, id string) (EchoPixelsArgs, error) {
+	var args EchoPixelsArgs
+	err := c.jobArgs(ctx, "echo.pixels", id, &args)
+	return args, err
 }
 
 // EchoPolars_Submit stores a job that calls the tool echo.polars, as [snakepit.Submit] does.
@@ -1396,6 +1858,13 @@ func (c *Client) EchoPolars_Result(ctx context.Context, id string, opts ...snake
 	return out, err
 }
 
+// EchoPolars_Args reads the arguments in the record of a job of the tool echo.polars.
+func (c *Client) EchoPolars_Args(ctx context.Context, id string) (EchoPolarsArgs, error) {
+	var args EchoPolarsArgs
+	err := c.jobArgs(ctx, "echo.polars", id, &args)
+	return args, err
+}
+
 // EchoPolarsSeries_Submit stores a job that calls the tool echo.polars_series, as [snakepit.Submit] does.
 func (c *Client) EchoPolarsSeries_Submit(ctx context.Context, args EchoPolarsSeriesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.polars_series", args, plan, c.options(opts)...)
@@ -1406,6 +1875,13 @@ func (c *Client) EchoPolarsSeries_Result(ctx context.Context, id string, opts ..
 	var out any
 	err := c.jobResult(ctx, "echo.polars_series", id, &out, opts)
 	return out, err
+}
+
+// EchoPolarsSeries_Args reads the arguments in the record of a job of the tool echo.polars_series.
+func (c *Client) EchoPolarsSeries_Args(ctx context.Context, id string) (EchoPolarsSeriesArgs, error) {
+	var args EchoPolarsSeriesArgs
+	err := c.jobArgs(ctx, "echo.polars_series", id, &args)
+	return args, err
 }
 
 // EchoProtocol_Submit stores a job that calls the tool echo.protocol, as [snakepit.Submit] does.
@@ -1420,6 +1896,13 @@ func (c *Client) EchoProtocol_Result(ctx context.Context, id string, opts ...sna
 	return out, err
 }
 
+// EchoProtocol_Args reads the arguments in the record of a job of the tool echo.protocol.
+func (c *Client) EchoProtocol_Args(ctx context.Context, id string) (EchoProtocolArgs, error) {
+	var args EchoProtocolArgs
+	err := c.jobArgs(ctx, "echo.protocol", id, &args)
+	return args, err
+}
+
 // EchoRange_Submit stores a job that calls the tool echo.range, as [snakepit.Submit] does.
 func (c *Client) EchoRange_Submit(ctx context.Context, args EchoRangeArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.range", args, plan, c.options(opts)...)
@@ -1430,6 +1913,13 @@ func (c *Client) EchoRange_Result(ctx context.Context, id string, opts ...snakep
 	var out []int
 	err := c.jobResult(ctx, "echo.range", id, &out, opts)
 	return out, err
+}
+
+// EchoRange_Args reads the arguments in the record of a job of the tool echo.range.
+func (c *Client) EchoRange_Args(ctx context.Context, id string) (EchoRangeArgs, error) {
+	var args EchoRangeArgs
+	err := c.jobArgs(ctx, "echo.range", id, &args)
+	return args, err
 }
 
 // EchoRoot_Submit stores a job that calls the tool echo.root, as [snakepit.Submit] does.
@@ -1444,6 +1934,13 @@ func (c *Client) EchoRoot_Result(ctx context.Context, id string, opts ...snakepi
 	return out, err
 }
 
+// EchoRoot_Args reads the arguments in the record of a job of the tool echo.root.
+func (c *Client) EchoRoot_Args(ctx context.Context, id string) (EchoRootArgs, error) {
+	var args EchoRootArgs
+	err := c.jobArgs(ctx, "echo.root", id, &args)
+	return args, err
+}
+
 // EchoScores_Submit stores a job that calls the tool echo.scores, as [snakepit.Submit] does.
 func (c *Client) EchoScores_Submit(ctx context.Context, args EchoScoresArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.scores", args, plan, c.options(opts)...)
@@ -1454,6 +1951,13 @@ func (c *Client) EchoScores_Result(ctx context.Context, id string, opts ...snake
 	var out []StrFloatTuple
 	err := c.jobResult(ctx, "echo.scores", id, &out, opts)
 	return out, err
+}
+
+// EchoScores_Args reads the arguments in the record of a job of the tool echo.scores.
+func (c *Client) EchoScores_Args(ctx context.Context, id string) (EchoScoresArgs, error) {
+	var args EchoScoresArgs
+	err := c.jobArgs(ctx, "echo.scores", id, &args)
+	return args, err
 }
 
 // EchoSequence_Submit stores a job that calls the tool echo.sequence, as [snakepit.Submit] does.
@@ -1468,6 +1972,13 @@ func (c *Client) EchoSequence_Result(ctx context.Context, id string, opts ...sna
 	return out, err
 }
 
+// EchoSequence_Args reads the arguments in the record of a job of the tool echo.sequence.
+func (c *Client) EchoSequence_Args(ctx context.Context, id string) (EchoSequenceArgs, error) {
+	var args EchoSequenceArgs
+	err := c.jobArgs(ctx, "echo.sequence", id, &args)
+	return args, err
+}
+
 // EchoSeries_Submit stores a job that calls the tool echo.series, as [snakepit.Submit] does.
 func (c *Client) EchoSeries_Submit(ctx context.Context, args EchoSeriesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.series", args, plan, c.options(opts)...)
@@ -1478,6 +1989,13 @@ func (c *Client) EchoSeries_Result(ctx context.Context, id string, opts ...snake
 	var out values.Table
 	err := c.jobResult(ctx, "echo.series", id, &out, opts)
 	return out, err
+}
+
+// EchoSeries_Args reads the arguments in the record of a job of the tool echo.series.
+func (c *Client) EchoSeries_Args(ctx context.Context, id string) (EchoSeriesArgs, error) {
+	var args EchoSeriesArgs
+	err := c.jobArgs(ctx, "echo.series", id, &args)
+	return args, err
 }
 
 // EchoSet_Submit stores a job that calls the tool echo.set, as [snakepit.Submit] does.
@@ -1492,6 +2010,13 @@ func (c *Client) EchoSet_Result(ctx context.Context, id string, opts ...snakepit
 	return out, err
 }
 
+// EchoSet_Args reads the arguments in the record of a job of the tool echo.set.
+func (c *Client) EchoSet_Args(ctx context.Context, id string) (EchoSetArgs, error) {
+	var args EchoSetArgs
+	err := c.jobArgs(ctx, "echo.set", id, &args)
+	return args, err
+}
+
 // EchoSmall_Submit stores a job that calls the tool echo.small, as [snakepit.Submit] does.
 func (c *Client) EchoSmall_Submit(ctx context.Context, args EchoSmallArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.small", args, plan, c.options(opts)...)
@@ -1502,6 +2027,13 @@ func (c *Client) EchoSmall_Result(ctx context.Context, id string, opts ...snakep
 	var out []uint16
 	err := c.jobResult(ctx, "echo.small", id, &out, opts)
 	return out, err
+}
+
+// EchoSmall_Args reads the arguments in the record of a job of the tool echo.small.
+func (c *Client) EchoSmall_Args(ctx context.Context, id string) (EchoSmallArgs, error) {
+	var args EchoSmallArgs
+	err := c.jobArgs(ctx, "echo.small", id, &args)
+	return args, err
 }
 
 // EchoSparse_Submit stores a job that calls the tool echo.sparse, as [snakepit.Submit] does.
@@ -1516,6 +2048,13 @@ func (c *Client) EchoSparse_Result(ctx context.Context, id string, opts ...snake
 	return out, err
 }
 
+// EchoSparse_Args reads the arguments in the record of a job of the tool echo.sparse.
+func (c *Client) EchoSparse_Args(ctx context.Context, id string) (EchoSparseArgs, error) {
+	var args EchoSparseArgs
+	err := c.jobArgs(ctx, "echo.sparse", id, &args)
+	return args, err
+}
+
 // EchoStr_Submit stores a job that calls the tool echo.str, as [snakepit.Submit] does.
 func (c *Client) EchoStr_Submit(ctx context.Context, args EchoStrArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.str", args, plan, c.options(opts)...)
@@ -1526,6 +2065,13 @@ func (c *Client) EchoStr_Result(ctx context.Context, id string, opts ...snakepit
 	var out string
 	err := c.jobResult(ctx, "echo.str", id, &out, opts)
 	return out, err
+}
+
+// EchoStr_Args reads the arguments in the record of a job of the tool echo.str.
+func (c *Client) EchoStr_Args(ctx context.Context, id string) (EchoStrArgs, error) {
+	var args EchoStrArgs
+	err := c.jobArgs(ctx, "echo.str", id, &args)
+	return args, err
 }
 
 // EchoStrict_Submit stores a job that calls the tool echo.strict, as [snakepit.Submit] does.
@@ -1540,6 +2086,13 @@ func (c *Client) EchoStrict_Result(ctx context.Context, id string, opts ...snake
 	return out, err
 }
 
+// EchoStrict_Args reads the arguments in the record of a job of the tool echo.strict.
+func (c *Client) EchoStrict_Args(ctx context.Context, id string) (EchoStrictArgs, error) {
+	var args EchoStrictArgs
+	err := c.jobArgs(ctx, "echo.strict", id, &args)
+	return args, err
+}
+
 // EchoStruct_Submit stores a job that calls the tool echo.struct, as [snakepit.Submit] does.
 func (c *Client) EchoStruct_Submit(ctx context.Context, args EchoStructArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.struct", args, plan, c.options(opts)...)
@@ -1550,6 +2103,13 @@ func (c *Client) EchoStruct_Result(ctx context.Context, id string, opts ...snake
 	var out Event
 	err := c.jobResult(ctx, "echo.struct", id, &out, opts)
 	return out, err
+}
+
+// EchoStruct_Args reads the arguments in the record of a job of the tool echo.struct.
+func (c *Client) EchoStruct_Args(ctx context.Context, id string) (EchoStructArgs, error) {
+	var args EchoStructArgs
+	err := c.jobArgs(ctx, "echo.struct", id, &args)
+	return args, err
 }
 
 // EchoSubclass_Submit stores a job that calls the tool echo.subclass, as [snakepit.Submit] does.
@@ -1564,6 +2124,13 @@ func (c *Client) EchoSubclass_Result(ctx context.Context, id string, opts ...sna
 	return out, err
 }
 
+// EchoSubclass_Args reads the arguments in the record of a job of the tool echo.subclass.
+func (c *Client) EchoSubclass_Args(ctx context.Context, id string) (EchoSubclassArgs, error) {
+	var args EchoSubclassArgs
+	err := c.jobArgs(ctx, "echo.subclass", id, &args)
+	return args, err
+}
+
 // EchoTagged_Submit stores a job that calls the tool echo.tagged, as [snakepit.Submit] does.
 func (c *Client) EchoTagged_Submit(ctx context.Context, args EchoTaggedArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.tagged", args, plan, c.options(opts)...)
@@ -1574,6 +2141,13 @@ func (c *Client) EchoTagged_Result(ctx context.Context, id string, opts ...snake
 	var out []CatOrDog
 	err := c.jobResult(ctx, "echo.tagged", id, &out, opts)
 	return out, err
+}
+
+// EchoTagged_Args reads the arguments in the record of a job of the tool echo.tagged.
+func (c *Client) EchoTagged_Args(ctx context.Context, id string) (EchoTaggedArgs, error) {
+	var args EchoTaggedArgs
+	err := c.jobArgs(ctx, "echo.tagged", id, &args)
+	return args, err
 }
 
 // EchoTexts_Submit stores a job that calls the tool echo.texts, as [snakepit.Submit] does.
@@ -1588,6 +2162,13 @@ func (c *Client) EchoTexts_Result(ctx context.Context, id string, opts ...snakep
 	return out, err
 }
 
+// EchoTexts_Args reads the arguments in the record of a job of the tool echo.texts.
+func (c *Client) EchoTexts_Args(ctx context.Context, id string) (EchoTextsArgs, error) {
+	var args EchoTextsArgs
+	err := c.jobArgs(ctx, "echo.texts", id, &args)
+	return args, err
+}
+
 // EchoTime_Submit stores a job that calls the tool echo.time, as [snakepit.Submit] does.
 func (c *Client) EchoTime_Submit(ctx context.Context, args EchoTimeArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.time", args, plan, c.options(opts)...)
@@ -1598,6 +2179,13 @@ func (c *Client) EchoTime_Result(ctx context.Context, id string, opts ...snakepi
 	var out values.Clock
 	err := c.jobResult(ctx, "echo.time", id, &out, opts)
 	return out, err
+}
+
+// EchoTime_Args reads the arguments in the record of a job of the tool echo.time.
+func (c *Client) EchoTime_Args(ctx context.Context, id string) (EchoTimeArgs, error) {
+	var args EchoTimeArgs
+	err := c.jobArgs(ctx, "echo.time", id, &args)
+	return args, err
 }
 
 // EchoTimedelta_Submit stores a job that calls the tool echo.timedelta, as [snakepit.Submit] does.
@@ -1612,6 +2200,13 @@ func (c *Client) EchoTimedelta_Result(ctx context.Context, id string, opts ...sn
 	return out, err
 }
 
+// EchoTimedelta_Args reads the arguments in the record of a job of the tool echo.timedelta.
+func (c *Client) EchoTimedelta_Args(ctx context.Context, id string) (EchoTimedeltaArgs, error) {
+	var args EchoTimedeltaArgs
+	err := c.jobArgs(ctx, "echo.timedelta", id, &args)
+	return args, err
+}
+
 // EchoTimes_Submit stores a job that calls the tool echo.times, as [snakepit.Submit] does.
 func (c *Client) EchoTimes_Submit(ctx context.Context, args EchoTimesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.times", args, plan, c.options(opts)...)
@@ -1622,6 +2217,13 @@ func (c *Client) EchoTimes_Result(ctx context.Context, id string, opts ...snakep
 	var out []time.Time
 	err := c.jobResult(ctx, "echo.times", id, &out, opts)
 	return out, err
+}
+
+// EchoTimes_Args reads the arguments in the record of a job of the tool echo.times.
+func (c *Client) EchoTimes_Args(ctx context.Context, id string) (EchoTimesArgs, error) {
+	var args EchoTimesArgs
+	err := c.jobArgs(ctx, "echo.times", id, &args)
+	return args, err
 }
 
 // EchoTree_Submit stores a job that calls the tool echo.tree, as [snakepit.Submit] does.
@@ -1636,6 +2238,13 @@ func (c *Client) EchoTree_Result(ctx context.Context, id string, opts ...snakepi
 	return out, err
 }
 
+// EchoTree_Args reads the arguments in the record of a job of the tool echo.tree.
+func (c *Client) EchoTree_Args(ctx context.Context, id string) (EchoTreeArgs, error) {
+	var args EchoTreeArgs
+	err := c.jobArgs(ctx, "echo.tree", id, &args)
+	return args, err
+}
+
 // EchoTuple_Submit stores a job that calls the tool echo.tuple, as [snakepit.Submit] does.
 func (c *Client) EchoTuple_Submit(ctx context.Context, args EchoTupleArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.tuple", args, plan, c.options(opts)...)
@@ -1646,6 +2255,13 @@ func (c *Client) EchoTuple_Result(ctx context.Context, id string, opts ...snakep
 	var out []int
 	err := c.jobResult(ctx, "echo.tuple", id, &out, opts)
 	return out, err
+}
+
+// EchoTuple_Args reads the arguments in the record of a job of the tool echo.tuple.
+func (c *Client) EchoTuple_Args(ctx context.Context, id string) (EchoTupleArgs, error) {
+	var args EchoTupleArgs
+	err := c.jobArgs(ctx, "echo.tuple", id, &args)
+	return args, err
 }
 
 // EchoTupleKeys_Submit stores a job that calls the tool echo.tuple_keys, as [snakepit.Submit] does.
@@ -1660,6 +2276,13 @@ func (c *Client) EchoTupleKeys_Result(ctx context.Context, id string, opts ...sn
 	return out, err
 }
 
+// EchoTupleKeys_Args reads the arguments in the record of a job of the tool echo.tuple_keys.
+func (c *Client) EchoTupleKeys_Args(ctx context.Context, id string) (EchoTupleKeysArgs, error) {
+	var args EchoTupleKeysArgs
+	err := c.jobArgs(ctx, "echo.tuple_keys", id, &args)
+	return args, err
+}
+
 // EchoTypeVar_Submit stores a job that calls the tool echo.type_var, as [snakepit.Submit] does.
 func (c *Client) EchoTypeVar_Submit(ctx context.Context, args EchoTypeVarArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.type_var", args, plan, c.options(opts)...)
@@ -1670,6 +2293,13 @@ func (c *Client) EchoTypeVar_Result(ctx context.Context, id string, opts ...snak
 	var out string
 	err := c.jobResult(ctx, "echo.type_var", id, &out, opts)
 	return out, err
+}
+
+// EchoTypeVar_Args reads the arguments in the record of a job of the tool echo.type_var.
+func (c *Client) EchoTypeVar_Args(ctx context.Context, id string) (EchoTypeVarArgs, error) {
+	var args EchoTypeVarArgs
+	err := c.jobArgs(ctx, "echo.type_var", id, &args)
+	return args, err
 }
 
 // EchoTypedDict_Submit stores a job that calls the tool echo.typed_dict, as [snakepit.Submit] does.
@@ -1684,6 +2314,13 @@ func (c *Client) EchoTypedDict_Result(ctx context.Context, id string, opts ...sn
 	return out, err
 }
 
+// EchoTypedDict_Args reads the arguments in the record of a job of the tool echo.typed_dict.
+func (c *Client) EchoTypedDict_Args(ctx context.Context, id string) (EchoTypedDictArgs, error) {
+	var args EchoTypedDictArgs
+	err := c.jobArgs(ctx, "echo.typed_dict", id, &args)
+	return args, err
+}
+
 // EchoUnion_Submit stores a job that calls the tool echo.union, as [snakepit.Submit] does.
 func (c *Client) EchoUnion_Submit(ctx context.Context, args EchoUnionArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.union", args, plan, c.options(opts)...)
@@ -1694,6 +2331,13 @@ func (c *Client) EchoUnion_Result(ctx context.Context, id string, opts ...snakep
 	var out any
 	err := c.jobResult(ctx, "echo.union", id, &out, opts)
 	return out, err
+}
+
+// EchoUnion_Args reads the arguments in the record of a job of the tool echo.union.
+func (c *Client) EchoUnion_Args(ctx context.Context, id string) (EchoUnionArgs, error) {
+	var args EchoUnionArgs
+	err := c.jobArgs(ctx, "echo.union", id, &args)
+	return args, err
 }
 
 // EchoUUID_Submit stores a job that calls the tool echo.uuid, as [snakepit.Submit] does.
@@ -1708,6 +2352,13 @@ func (c *Client) EchoUUID_Result(ctx context.Context, id string, opts ...snakepi
 	return out, err
 }
 
+// EchoUUID_Args reads the arguments in the record of a job of the tool echo.uuid.
+func (c *Client) EchoUUID_Args(ctx context.Context, id string) (EchoUUIDArgs, error) {
+	var args EchoUUIDArgs
+	err := c.jobArgs(ctx, "echo.uuid", id, &args)
+	return args, err
+}
+
 // EchoValidated_Submit stores a job that calls the tool echo.validated, as [snakepit.Submit] does.
 func (c *Client) EchoValidated_Submit(ctx context.Context, args EchoValidatedArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.validated", args, plan, c.options(opts)...)
@@ -1718,6 +2369,13 @@ func (c *Client) EchoValidated_Result(ctx context.Context, id string, opts ...sn
 	var out string
 	err := c.jobResult(ctx, "echo.validated", id, &out, opts)
 	return out, err
+}
+
+// EchoValidated_Args reads the arguments in the record of a job of the tool echo.validated.
+func (c *Client) EchoValidated_Args(ctx context.Context, id string) (EchoValidatedArgs, error) {
+	var args EchoValidatedArgs
+	err := c.jobArgs(ctx, "echo.validated", id, &args)
+	return args, err
 }
 
 // EchoVector_Submit stores a job that calls the tool echo.vector, as [snakepit.Submit] does.
@@ -1732,6 +2390,13 @@ func (c *Client) EchoVector_Result(ctx context.Context, id string, opts ...snake
 	return out, err
 }
 
+// EchoVector_Args reads the arguments in the record of a job of the tool echo.vector.
+func (c *Client) EchoVector_Args(ctx context.Context, id string) (EchoVectorArgs, error) {
+	var args EchoVectorArgs
+	err := c.jobArgs(ctx, "echo.vector", id, &args)
+	return args, err
+}
+
 // EchoZone_Submit stores a job that calls the tool echo.zone, as [snakepit.Submit] does.
 func (c *Client) EchoZone_Submit(ctx context.Context, args EchoZoneArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "echo.zone", args, plan, c.options(opts)...)
@@ -1742,6 +2407,13 @@ func (c *Client) EchoZone_Result(ctx context.Context, id string, opts ...snakepi
 	var out string
 	err := c.jobResult(ctx, "echo.zone", id, &out, opts)
 	return out, err
+}
+
+// EchoZone_Args reads the arguments in the record of a job of the tool echo.zone.
+func (c *Client) EchoZone_Args(ctx context.Context, id string) (EchoZoneArgs, error) {
+	var args EchoZoneArgs
+	err := c.jobArgs(ctx, "echo.zone", id, &args)
+	return args, err
 }
 
 // Embed_Submit stores a job that calls the tool embed, as [snakepit.Submit] does.
@@ -1756,6 +2428,13 @@ func (c *Client) Embed_Result(ctx context.Context, id string, opts ...snakepit.C
 	return out, err
 }
 
+// Embed_Args reads the arguments in the record of a job of the tool embed.
+func (c *Client) Embed_Args(ctx context.Context, id string) (EmbedArgs, error) {
+	var args EmbedArgs
+	err := c.jobArgs(ctx, "embed", id, &args)
+	return args, err
+}
+
 // FirstPixels_Submit stores a job that calls the tool first_pixels, as [snakepit.Submit] does.
 func (c *Client) FirstPixels_Submit(ctx context.Context, args FirstPixelsArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "first_pixels", args, plan, c.options(opts)...)
@@ -1768,6 +2447,13 @@ func (c *Client) FirstPixels_Result(ctx context.Context, id string, opts ...snak
 	return out, err
 }
 
+// FirstPixels_Args reads the arguments in the record of a job of the tool first_pixels.
+func (c *Client) FirstPixels_Args(ctx context.Context, id string) (FirstPixelsArgs, error) {
+	var args FirstPixelsArgs
+	err := c.jobArgs(ctx, "first_pixels", id, &args)
+	return args, err
+}
+
 // FromText_Submit stores a job that calls the tool from_text, as [snakepit.Submit] does.
 func (c *Client) FromText_Submit(ctx context.Context, args FromTextArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "from_text", args, plan, c.options(opts)...)
@@ -1778,6 +2464,13 @@ func (c *Client) FromText_Result(ctx context.Context, id string, opts ...snakepi
 	var out string
 	err := c.jobResult(ctx, "from_text", id, &out, opts)
 	return out, err
+}
+
+// FromText_Args reads the arguments in the record of a job of the tool from_text.
+func (c *Client) FromText_Args(ctx context.Context, id string) (FromTextArgs, error) {
+	var args FromTextArgs
+	err := c.jobArgs(ctx, "from_text", id, &args)
+	return args, err
 }
 
 // Grouped_Submit stores a job that calls the tool grouped, as [snakepit.Submit] does.
@@ -1826,6 +2519,13 @@ func (c *Client) Score_Result(ctx context.Context, id string, opts ...snakepit.C
 	return out, err
 }
 
+// Score_Args reads the arguments in the record of a job of the tool score.
+func (c *Client) Score_Args(ctx context.Context, id string) (ScoreArgs, error) {
+	var args ScoreArgs
+	err := c.jobArgs(ctx, "score", id, &args)
+	return args, err
+}
+
 // Unpacked_Submit stores a job that calls the tool unpacked, as [snakepit.Submit] does.
 func (c *Client) Unpacked_Submit(ctx context.Context, args UnpackedArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "unpacked", args, plan, c.options(opts)...)
@@ -1836,6 +2536,13 @@ func (c *Client) Unpacked_Result(ctx context.Context, id string, opts ...snakepi
 	var out Options
 	err := c.jobResult(ctx, "unpacked", id, &out, opts)
 	return out, err
+}
+
+// Unpacked_Args reads the arguments in the record of a job of the tool unpacked.
+func (c *Client) Unpacked_Args(ctx context.Context, id string) (UnpackedArgs, error) {
+	var args UnpackedArgs
+	err := c.jobArgs(ctx, "unpacked", id, &args)
+	return args, err
 }
 
 // Zeros_Submit stores a job that calls the tool zeros, as [snakepit.Submit] does.
@@ -1850,14 +2557,39 @@ func (c *Client) Zeros_Result(ctx context.Context, id string, opts ...snakepit.C
 	return out, err
 }
 
-// jobResult refuses a job of another tool. Of the options it keeps those for waiting and decoding.
-func (c *Client) jobResult(ctx context.Context, tool, id string, out any, opts []snakepit.CallOption) error {
+// Zeros_Args reads the arguments in the record of a job of the tool zeros.
+func (c *Client) Zeros_Args(ctx context.Context, id string) (ZerosArgs, error) {
+	var args ZerosArgs
+	err := c.jobArgs(ctx, "zeros", id, &args)
+	return args, err
+}
+
+// jobOf refuses a job of another tool.
+func (c *Client) jobOf(ctx context.Context, tool, id string) (*snakepit.Job, error) {
 	job, err := snakepit.FindJob(ctx, c.caller, id)
+	if err == nil && job.Tool != tool {
+		return nil, errdefs.New(errdefs.Conflict, "job %q calls the tool %s, not %s", id, job.Tool, tool)
+	}
+	return job, err
+}
+
+func (c *Client) jobArgs(ctx context.Context, tool, id string, out any) error {
+	job, err := c.jobOf(ctx, tool, id)
 	if err != nil {
 		return err
 	}
-	if job.Tool != tool {
-		return errdefs.New(errdefs.Conflict, "job %q calls the tool %s, not %s", id, job.Tool, tool)
+	record, err := job.Record(ctx)
+	if err != nil {
+		return err
+	}
+	return record.Args(out, c.opts...)
+}
+
+// jobResult keeps the options for waiting and decoding.
+func (c *Client) jobResult(ctx context.Context, tool, id string, out any, opts []snakepit.CallOption) error {
+	job, err := c.jobOf(ctx, tool, id)
+	if err != nil {
+		return err
 	}
 	all := snakepit.Apply(c.options(opts))
 	return job.Result(ctx, out, func(o *snakepit.CallOptions) {
