@@ -144,6 +144,7 @@ func jobWaitsForThoseThatItNeeds(r *rig) {
 	r.submit("always", jobwire.Submission{Needs: []string{"a", "b"}, AnyEnd: true})
 	r.next("a").succeed("A")
 	held := r.next("b")
+	r.await("a", jobwire.Done)
 	if p := r.await("sum", jobwire.Queued).Progress; p == nil || p.Done != 1 || p.Total != 2 {
 		r.t.Errorf("the progress is %+v", p)
 	}
