@@ -256,6 +256,9 @@ func (l *errands) list() (all map[string]*snakepit.Job, unfinished []*snakepit.J
 				l.site.t.Logf("the list of jobs: %v", err)
 				return false
 			}
+			if job.ID == tickID {
+				continue
+			}
 			if job.RunOf == "" {
 				all[job.ID] = job
 			}

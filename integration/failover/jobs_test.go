@@ -18,7 +18,8 @@ import (
 
 // The tests of this file submit 20 stored jobs around each fault. No job may vanish, start early or before those that it needs, overtake one of its
 // session, or run twice unless it's idempotent. A job may fail only in a fault that is marked mayFailJobs,
-// or in the worker that a poison job kills. jobmodel_test.go has the rules. Plain callers must never find the breaker open.
+// or in the worker that a poison job kills. jobmodel_test.go has the rules. Plain callers must never find the breaker open,
+// and a declared schedule must keep its times.
 
 func TestJobsOnSQLiteOutliveFaults(t *testing.T) {
 	slow.Test(t)
@@ -37,6 +38,7 @@ func TestJobsOnPostgreSQLOutliveFaults(t *testing.T) {
 	s := jobSite{site: newSite(t)}
 	s.postgres = startReplicatedDatabase(s.site, skewOf(jobSeed()))
 	s.configure(t, append(strictKnobs(), "job_database="+s.postgres.pooler.URL())...)
+	s.declareSchedule()
 	s.start()
 	s.strikeJobs(t, faults, len(faults))
 }
@@ -70,6 +72,7 @@ func startLoneHost(t *testing.T) jobSite {
 	t.Helper()
 	s := jobSite{site: newLoneSite(t)}
 	s.configure(t, strictKnobs()...)
+	s.declareSchedule()
 	s.nodes[0].begin()
 	s.nodes[0].await()
 	return s
@@ -114,7 +117,7 @@ func (s jobSite) strikeJobs(t *testing.T, faults []jobFault, usualCount int) {
 	t.Logf("SNAKEPIT_TEST_SEED=%d SNAKEPIT_TEST_ROUNDS=%d", seed, count)
 	load := s.newErrands()
 	load.hasNeeds = true
-	stopCalls := s.startPlainCalls()
+	firstTick, stopCalls := load.nextTick(), s.startPlainCalls()
 	order := rand.New(rand.NewPCG(seed, 0))
 	var blows []blow
 	for i := range count {
@@ -125,6 +128,7 @@ func (s jobSite) strikeJobs(t *testing.T, faults []jobFault, usualCount int) {
 		blows = append(blows, s.strikeOnce(faults[i%len(faults)], load, dice))
 	}
 	t.Log(stopCalls())
+	s.judgeSchedule(load, firstTick)
 	s.judgeJobs(t, load, blows)
 }
 

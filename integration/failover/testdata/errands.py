@@ -61,3 +61,12 @@ def poison(job: str) -> None:
 def edition() -> str:
     """Tells by which configuration the worker was started."""
     return os.environ.get("EDITION", "")
+
+
+if os.path.exists(TICKS := os.environ["LEDGER_BOOK"] + ".ticks"):
+
+    @tool(every="2s")
+    def tick(ctx: Context) -> None:
+        """Writes down the call and the time of each run of a declared schedule."""
+        with open(TICKS, "a") as file:
+            file.write(f"{ctx.call_id} {time.time_ns()}\n")
