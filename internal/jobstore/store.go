@@ -99,7 +99,7 @@ type Jobs interface {
 	// RetryAll retries the jobs that fit a filter with a state, the oldest first, and counts them.
 	RetryAll(ctx context.Context, filter Filter) (int64, error)
 	List(ctx context.Context, filter Filter, after string, limit int) (jobwire.Page, error)
-	// Total counts the jobs that fit a filter. It reads about most jobs for each field of the filter, and else gives a lower bound.
+	// Total counts the jobs that fit a filter. It gives a lower bound if each index for the filter has more than most entries.
 	Total(ctx context.Context, filter Filter, most int) (jobwire.Total, error)
 }
 

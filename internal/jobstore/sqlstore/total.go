@@ -44,7 +44,7 @@ func scansOf(filter jobstore.Filter) (all [][]indexScan) {
 			all = append(all, scansByState(filter, key))
 		}
 	}
-	if len(all) == 0 {
+	if filter.Session == "" && filter.Tool == "" && filter.Owner == "" { // Each of those has fewer entries than the states alone.
 		all = append(all, scansByState(filter, jobstore.Filter{}))
 	}
 	return all

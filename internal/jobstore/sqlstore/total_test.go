@@ -49,5 +49,6 @@ func totalAgreesWithTheList(r *rig) {
 	}
 	r.wantTotal(jobstore.Filter{}, 7, jobwire.Total{Jobs: 7, IsLowerBound: true})
 	r.wantTotal(jobstore.Filter{Prefix: "a-", Tool: "rare"}, 2, jobwire.Total{Jobs: 1})
-	r.wantTotal(jobstore.Filter{Prefix: "a-", State: jobwire.Failed}, 2, jobwire.Total{IsLowerBound: true})
+	r.wantTotal(jobstore.Filter{Prefix: "a-", State: jobwire.Failed}, 2, jobwire.Total{Jobs: 1})
+	r.wantTotal(jobstore.Filter{Session: "s1", Tool: "often", Prefix: "a-", Owner: "o2"}, 1, jobwire.Total{Jobs: 1, IsLowerBound: true})
 }
