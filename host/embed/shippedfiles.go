@@ -46,7 +46,8 @@ func (s *settings) fromFiles(ctx context.Context, cfg Config, p config.Pool, roo
 	return cmd, spec, err
 }
 
-// environmentInCopy describes the packages of a pool whose files are below root. Its lock is there, or beside its adapter.
+// environmentInCopy describes the packages of a pool whose files are below root. Its lock is there, or beside its
+// adapter, or in the adapter's uv project.
 func environmentInCopy(p config.Pool, root string) environment.Spec {
 	k := &p.Settings
 	k.Adapter = python.File(k.Adapter)
@@ -59,7 +60,7 @@ func environmentInCopy(p config.Pool, root string) environment.Spec {
 	if !namesPackages(*k) && !environment.HasMetadata(k.Adapter) {
 		k.Requirements, k.Project = bundle.ListsIn(folder)
 		if project := uvproject.Around(folder, root).Dir; project != "" && k.Requirements == "" {
-			return environmentFor(p, "", root).WithProject(project)
+			k.Project, folder = project, project
 		}
 	}
 	spec := environmentFor(p, "", root)

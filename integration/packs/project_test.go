@@ -3,10 +3,13 @@
 package packs_test
 
 import (
+	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
@@ -101,6 +104,15 @@ func TestUVProjectHasOneEnvironmentUnlessItsPoolNamesAPythonWithTheSDK(t *testin
 	p.run(`cd shop; uv sync --python "$PYTHON"; snakepit install-sdk; uv pip install six==1.17.0; `+call, "\n1.16.0\n")
 	p.run("cd shop; "+call+" --set python=.venv", "1.17.0\n")
 	p.run("cd shop; uv pip uninstall snakepit-sdk; "+call+" --set python=.venv", "1.16.0\n")
+}
+
+func TestUVProjectAboveAnAdapterInAFileSystemCounts(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	p := withUV(t)
+	p.run(`export UV_PYTHON=$PYTHON; uv init --bare --no-workspace code/shop; cd code/shop; uv add --no-sync six==1.15.0; rm -rf .venv`)
+	p.write("code/shop/src/tools.py", "import six\n"+fmt.Sprintf(counting, "int(six.__version__.split('.')[1])"))
+	p.wantVersion(p.start(embed.Config{FS: os.DirFS(p.dir + "/code"), Adapter: "shop/src/tools.py", Workers: 1}), 15)
 }
 
 func TestGettingStartedWithUVSurvivesASyncAndAPack(t *testing.T) {

@@ -37,7 +37,7 @@ func hasOpenBlock(script []byte) bool {
 }
 
 // isAdapter reports whether an entry of the pack is the adapter's own file. A module may lie in a folder such as src.
-func (s *source) isAdapter(name string) bool {
+func (s source) isAdapter(name string) bool {
 	if file := python.File(s.adapter); file != "" {
 		return name == path.Join(pack.AppFolder, file)
 	}
