@@ -51,7 +51,7 @@ func (j *Journal) AddFailure(where errdefs.Where, err error) {
 	failure := errdefs.Of(err)
 	var traceback string
 	if failure.Exception != nil {
-		traceback = j.clean("", failure.Exception.Traceback, maxTrace)
+		traceback = j.clean(failure.Exception.Traceback, maxTrace)
 	}
 	for _, name := range []*string{&where.Pool, &where.Tool, &where.Session} {
 		*name = shorten(*name, maxName)
@@ -59,8 +59,8 @@ func (j *Journal) AddFailure(where errdefs.Where, err error) {
 	where.Call = shorten(where.Call, maxCall)
 	e := &entry{
 		Where: where, count: 1, at: time.Now(), reason: shorten(string(failure.Reason), maxName),
-		message: j.clean("", failure.Message, maxMessage), traceback: traceback,
-		detail: cmp.Or(traceback, j.clean("", failure.Hint, maxTrace)),
+		message: j.clean(failure.Message, maxMessage), traceback: traceback,
+		detail: cmp.Or(traceback, j.clean(failure.Hint, maxTrace)),
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -112,8 +112,8 @@ func (j *Journal) recentLines() []*entry {
 }
 
 // clean hides secrets before it shortens a text, since half a secret wouldn't be recognized.
-func (j *Journal) clean(name, text string, limit int) string {
-	return shorten(j.Redact(name, text), limit)
+func (j *Journal) clean(text string, limit int) string {
+	return shorten(j.Redact("", text), limit)
 }
 
 // shorten leaves out the middle of a long text, since a traceback has its cause at the end. The result is

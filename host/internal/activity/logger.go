@@ -44,7 +44,7 @@ func (t tee) Keep(level hclog.Level, message string, pairs ...any) {
 	if level >= hclog.Info || t.where.Worker != "" {
 		t.journal.addLine(&entry{
 			Where: t.where, count: 1, at: time.Now(), level: level,
-			message: t.journal.clean("", message, maxMessage), detail: t.fieldsOf(pairs),
+			message: t.journal.clean(message, maxMessage), detail: t.fieldsOf(pairs),
 		})
 	}
 }
