@@ -40,7 +40,7 @@ await writeFile("there.txt", "<i>found</i>");
 await submit({ tool: "load", id: ODD, arguments: { path: MISSING, number: "LONG" }, attempts: 2 });
 await submit({ tool: "load", id: `${ODD}0`, arguments: { path: `${process.cwd()}/there.txt` }, session: "cart" });
 const parts = Array.from({ length: 120 }, (_, i) => `part-${String(i).padStart(3, "0")}`);
-await Promise.all(parts.map((id) => submit({ tool: "nothing", id, after: "48h" })));
+await Promise.all(parts.map((id) => submit({ tool: "nothing", id, after: "9000h" })));
 await submit({ tool: "nothing", id: "summary", needs: [ODD, ...parts] });
 await Promise.all([ODD, `${ODD}0`].map(end));
 await submit({ tool: "until", id: "slow", arguments: { path: `${process.cwd()}/go` } });

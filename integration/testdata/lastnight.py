@@ -35,5 +35,5 @@ def lookup(early: bool) -> int:
     return prices["tea"] + 2
 
 
-@tool(cron="0 3 * * *", zone="Asia/Tokyo")
+@tool(cron="0 3 1 1 *", zone="Asia/Tokyo")
 def reindex() -> None: ...
