@@ -20,6 +20,7 @@ import (
 const (
 	fillers  = 512
 	pageSize = 100
+	rareTool = 997 // one job in so many has another tool
 	jobsRun  = 400 // in a round; the small backlog has 750 due jobs
 	// roomOfAJob is a generous share of the database, its indexes and its log, in bytes.
 	roomOfAJob = 2 << 10
@@ -68,6 +69,7 @@ func compareBacklogs(b *testing.B, kind string) {
 		many.measure(figures)
 	}
 	figures.print(b)
+	b.ReportMetric(program.Median(figures[[2]string{"filter-lookups", many.name}]), "backlog-filter@"+kind)
 	for _, quantity := range []string{"submit-ms", "find-ms", "page-ms", "start-ms", "memory-MiB", "rate"} {
 		name, _, _ := strings.Cut(quantity, "-")
 		b.ReportMetric(figures.ratio(quantity, many.name, few.name), "backlog-"+name+"@"+kind)
@@ -87,7 +89,11 @@ func (l *backlog) submit(ctx context.Context, number int) error {
 	case inSession:
 		options = append(options, snakepit.Session(fmt.Sprint("session-", number%101)))
 	}
-	_, err := snakepit.Submit(ctx, l.sp, "echo", args{"data": "x"}, plan, options...)
+	tool, in := "echo", args{"data": "x"}
+	if number%rareTool == 0 {
+		tool, in = "sleep", args{"seconds": 0}
+	}
+	_, err := snakepit.Submit(ctx, l.sp, tool, in, plan, options...)
 	return err
 }
 
@@ -98,12 +104,18 @@ func (l *backlog) measure(figures series) {
 		l.start()
 		must(l.b, l.find(l.b.Context()))
 	}))
-	timeRequests := func(quantity string, n int, request func(context.Context) error) {
+	timeRequests := func(quantity string, n int, request func(context.Context) error) float64 {
 		r := repeat(l.b, 1, n, func(ctx context.Context, _ int) error { return request(ctx) })
 		figures.add(quantity, l.name, milliseconds(r.Quantile(0.5)))
+		return milliseconds(r.Quantile(0.5))
 	}
-	timeRequests("find-ms", 1000, l.find)
+	lookUp, slowest := timeRequests("find-ms", 1000, l.find), 0.0
 	timeRequests("page-ms", 100, l.readPage)
+	for name, filter := range filters() {
+		filter.Op, filter.Limit = jobwire.List, pageSize
+		slowest = max(slowest, timeRequests(name+"-ms", 20, func(ctx context.Context) error { return l.sp.Call(ctx, jobwire.Tool, filter, nil) }))
+	}
+	figures.add("filter-lookups", l.name, slowest/lookUp)
 	before := l.unfinished()
 	l.operate(jobwire.Resume)
 	figures.add("rate", l.name, jobsRun/timeOf(func() {
@@ -113,6 +125,18 @@ func (l *backlog) measure(figures series) {
 	timeRequests("submit-ms", 100, l.submitDue)
 	repeat(l.b, submitters, l.size-l.unfinished(), func(ctx context.Context, _ int) error { return l.submitDue(ctx) })
 	figures.add("memory-MiB", l.name, l.memory())
+}
+
+// filters has each filter with many matches, and with few or none, which a scan would be slow to find.
+func filters() map[string]jobwire.Request {
+	tomorrow := time.Now().Add(20 * time.Hour).UnixMicro()
+	return map[string]jobwire.Request{
+		"queued": {State: jobwire.Queued}, "failed": {State: jobwire.Failed},
+		"tool": {Tool: "echo"}, "rare-tool": {Tool: "sleep"},
+		"session": {Session: "session-7"}, "no-session": {Session: "absent"}, "no-caller": {Caller: "absent"},
+		"prefix": {Prefix: "f"}, "long-prefix": {Prefix: "ffff"},
+		"since": {Since: tomorrow}, "until": {Until: 1},
+	}
 }
 
 // submitDue replaces a job that has run.

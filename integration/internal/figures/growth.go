@@ -36,6 +36,7 @@ func backlogBounds() (all []bound) {
 			all = append(all, timeAtMostDoubles("backlog-"+request+at))
 		}
 		all = append(all, memoryGrowsByAtMostAQuarter("backlog-memory"+at), rateAtMostHalves("backlog-rate"+at))
+		all = append(all, bound{name: "backlog-filter" + at, limit: 100}) // in look-ups
 	}
 	return all
 }

@@ -162,6 +162,8 @@ func jobTables() []table {
 			{"rate", "jobs a second", ""},
 			{"next-start-s", "from a kill to the next job's start", "s"},
 			{"result-s", "from a kill to the running job's result", "s"},
+			{"import-s", "an import of 10,000 parts", "s"},
+			{"plain-s", "the same without `needs`", "s"},
 		}},
 		{"95th percentile beside", systems("sleeping jobs, paused", "sleeping jobs", "trivial jobs, paused", "trivial jobs"), []row{
 			{"sleep", "calls of 10 ms", "ms"},
@@ -174,6 +176,7 @@ func backlogTable() table {
 	return table{"waiting jobs", systems("1,000 on SQLite", "1,000,000 on SQLite", "1,000 on PostgreSQL", "1,000,000 on PostgreSQL"), []row{
 		{"submit-ms", "a submission", "ms"},
 		{"find-ms", "a look-up", "ms"},
+		{"filter-lookups", "the slowest filter's first page, in look-ups", ""},
 		{"memory-MiB", "the host's memory", "MiB"},
 		{"rate", "jobs run a second", ""},
 	}}
