@@ -7,8 +7,8 @@ import (
 	"maps"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/jobargs"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
+	"github.com/snakepit-go/snakepit/host/internal/jobargs"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
