@@ -49,12 +49,13 @@ func (r *routes) forward(o opening, c *Call, to forwardTarget) error {
 	watchdog.noteStart()
 	r.forwardedCalls.Add(1)
 	a.outlasts, a.resumable = outlasts, outlasts
-	c.attempt.Store(a)
 	if !isInside {
 		watchdog.stop()
 		a.released.Do(func() {}) // It holds nothing, and its run ends with ctx.
+		c.attempt.Store(a)
 		return nil
 	}
+	c.attempt.Store(a)
 	h.life.Go(func() {
 		defer watchdog.stop()
 		a.watch(ctx)

@@ -54,6 +54,9 @@ func (s *settings) setUp(ctx context.Context, cfg Config, i int, upgrade bool) (
 		return environment.Environment{}, err
 	}
 	if _, isShipped := s.shippedCode(cfg, s.knobsOf(i)); !isShipped {
+		if !spec.Named && !spec.NamesPackages() { // The Python has the SDK here, and may lack it where the setup is used.
+			spec = s.withUVProject(ctx, s.knobsOf(i), spec)
+		}
 		spec.Setup, spec.Upgrade = true, upgrade
 	}
 	return spec.Ensure(ctx, cfg.progress())
@@ -155,7 +158,9 @@ func (s *settings) statedEnvironmentOf(i int) environment.Spec {
 		return environment.Spec{}
 	}
 	spec := environmentFor(p, cmd.Path, cmp.Or(s.folderOf(p), "."))
-	spec.Bundle = s.bundleOf(p)
+	if p.Settings.Adapter != builtin.Adapter { // The programs that a cell starts don't get bundleVariable.
+		spec.Bundle = s.bundleOf(p)
+	}
 	if s.prunesEnvironmentOf(p) {
 		spec.Cache = s.deployed.store.Environments()
 	}

@@ -30,7 +30,7 @@ type PoolPreflight struct {
 
 	Environment environment.Spec // without Python for a pool in another language
 	// UVProject is the folder of the uv project that the adapter lies in, unless the pool names packages. Environment
-	// has that project too, except in a sandbox and in a named Python that has the SDK.
+	// has that project too, except in a sandbox and in a Python that has the SDK.
 	UVProject string
 	spec      driver.Spec
 	closed    []string // as in plugin.Config

@@ -71,7 +71,7 @@ func environmentInCopy(p config.Pool, root string) environment.Spec {
 }
 
 // pythonOfUV returns an interpreter that fits the SDK and the pool's requires-python. uv finds or downloads it.
-func pythonOfUV(ctx context.Context, uv string, spec environment.Spec) (string, error) {
+func pythonOfUV(ctx context.Context, uv string, spec environment.Spec, env ...string) (string, error) {
 	wanted := ">=3.11"
 	text, _ := os.ReadFile(cmp.Or(spec.Script, filepath.Join(cmp.Or(spec.Project, spec.Dir), "pyproject.toml"))) // the builder reports it
 	if found := requiresPython.FindSubmatch(lineends.Normalize(text)); found != nil {
@@ -81,6 +81,7 @@ func pythonOfUV(ctx context.Context, uv string, spec environment.Spec) (string, 
 	var said strings.Builder
 	cmd := exec.CommandContext(ctx, uv, "run", "--no-project", "--no-cache", "--python", wanted, "python", "-Ic", show)
 	cmd.Dir, cmd.Stderr = spec.Dir, &said
+	cmd.Env = append(cmd.Environ(), env...)
 	out, err := cmd.Output()
 	if err != nil {
 		return "", pack.Refusef("install such a Python, or ship a pack", "uv can't get a Python %s: %v: %s", wanted, err, &said)

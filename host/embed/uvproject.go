@@ -14,20 +14,28 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/python/venv"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/bundle"
 	"github.com/snakepit-go/snakepit/internal/uvproject"
 )
 
 // environmentOf describes the Python environment of pool i, for every command. An adapter in a uv project gets that
-// project's, unless its pool names packages, or a Python that has the SDK.
+// project's, unless its pool names packages, or its Python has the SDK.
 func (s *settings) environmentOf(ctx context.Context, i int) environment.Spec {
 	p, spec := s.knobsOf(i), s.statedEnvironmentOf(i)
-	project := s.uvProjectOf(p, spec)
+	if s.uvProjectOf(p, spec) != "" && !s.deployAsksForLock(p) && findsSDK(ctx, s.pools[i].Command) {
+		return spec
+	}
+	return s.withUVProject(ctx, p, spec)
+}
+
+// withUVProject gives an environment the packages of the adapter's uv project, and a Python that fits that project.
+func (s *settings) withUVProject(ctx context.Context, p config.Pool, spec environment.Spec) environment.Spec {
 	// A build would run the project's code outside the sandbox.
-	if project != "" && !p.Settings.Sandbox && !s.runsInOwnPython(ctx, i) {
+	if project := s.uvProjectOf(p, spec); project != "" && !p.Settings.Sandbox {
 		spec = spec.WithProject(project)
 	}
 	if !spec.Named && spec.Project != "" && uvproject.Around(spec.Project, s.bundleOf(p)).Dir != "" {
-		spec.Python = cmp.Or(pythonOfProject(ctx, spec), spec.Python)
+		spec.Python = cmp.Or(pythonOfProject(ctx, spec, s.deployed.Has(p.Name)), spec.Python)
 	}
 	return spec
 }
@@ -44,12 +52,14 @@ func (s *settings) uvProjectOf(p config.Pool, stated environment.Spec) string {
 	return uvproject.Around(folder, s.bundleOf(p)).Dir
 }
 
-// runsInOwnPython reports whether pool i names a Python that has the SDK. Only its bundle speaks for a deployed pool,
-// since a node's knob python is for any code that the node may get.
-func (s *settings) runsInOwnPython(ctx context.Context, i int) bool {
-	p := s.knobsOf(i)
-	isOfNode := s.deployed.Has(p.Name) && folderOfKnob(p, "python") != s.deployed.Dir
-	return p.Settings.Python != "" && !isOfNode && findsSDK(ctx, s.pools[i].Command)
+// deployAsksForLock reports whether a pool follows its bundle's uv.lock whatever the node's Python has, since that
+// Python is for any code that the node may get. A Python that the bundle itself names is taken as it is.
+func (s *settings) deployAsksForLock(p config.Pool) bool {
+	if !s.deployed.Has(p.Name) || (p.Settings.Python != "" && folderOfKnob(p, "python") == s.deployed.Dir) {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(s.deployed.Dir, bundle.FollowsUVFile))
+	return err == nil
 }
 
 // findsSDK reports whether a worker's Python finds a package snakepit, wherever that is.
@@ -64,7 +74,8 @@ func findsSDK(ctx context.Context, worker driver.Command) bool {
 }
 
 // pythonOfProject returns the Python that uv has chosen for a project, or would choose. It's empty without uv.
-func pythonOfProject(ctx context.Context, spec environment.Spec) string {
+// With prefersOwn, uv looks at spec's own Python first.
+func pythonOfProject(ctx context.Context, spec environment.Spec, prefersOwn bool) string {
 	if own := filepath.Join(spec.Project, ".venv"); venv.Usable(own) {
 		return venv.Interpreter(own)
 	}
@@ -72,6 +83,10 @@ func pythonOfProject(ctx context.Context, spec environment.Spec) string {
 	if !ok {
 		return ""
 	}
-	found, _ := pythonOfUV(ctx, uv, spec) // the build says which Python the project wants
+	var env []string
+	if prefersOwn {
+		env = []string{"UV_PYTHON_PREFERENCE=system", "PATH=" + filepath.Dir(spec.Python) + string(os.PathListSeparator) + os.Getenv("PATH")}
+	}
+	found, _ := pythonOfUV(ctx, uv, spec, env...) // the build says which Python the project wants
 	return found
 }

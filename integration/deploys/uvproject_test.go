@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/bundle"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -75,4 +76,29 @@ func TestDeploysOfAUVProjectShareAnEnvironmentUntilItsLockChanges(t *testing.T) 
 
 	s.code("shop/lib", "")
 	n.want("deploy shop/lib", "exit 0…warning: the folder is a part of the uv project "+filepath.Join(s.dir, "shop"))
+}
+
+func TestDeployedUVProjectKeepsTheNodesInterpreterAndAStoredBundleItsEnvironment(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newSite(t)
+	s.env = append(s.env, "PATH="+os.Getenv("PATH")+":"+filepath.Join(s.dir, "bin"), "UV_PYTHON_DOWNLOADS=never")
+	s.shell(`mkdir bin; ln -s ` + program.Root(t) + `/.bin/clients/venv/bin/uv bin; uv init --bare shop; cd shop; uv lock`)
+	s.write("shop/snakepit.yaml", "adapter: tools.py\n")
+	s.write("shop/tools.py", "import sys, snakepit\n@snakepit.tool\ndef python() -> str:\n    return f'{sys.prefix} of {sys.base_prefix}.'\n")
+	base, err := exec.CommandContext(t.Context(), program.Python(t), "-c", "import sys; print(sys.base_prefix, end='.')").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := s.host("n", "--set=await_deploy=true")
+	n.want("deploy shop", "exit 0")
+	n.want("call python", "exit 0…/environments/env-… of "+string(base))
+	n.stop()
+	for _, file := range s.glob("n/*/*/*/code/" + bundle.FollowsUVFile) {
+		if err := os.Remove(file); err != nil {
+			t.Fatal(err)
+		}
+	}
+	n.start()
+	n.wantSoon("call python", "exit 0\n"+filepath.Dir(filepath.Dir(program.Python(t)))+" of ")
 }

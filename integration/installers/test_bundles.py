@@ -5,24 +5,20 @@ import shutil
 import pytest
 from machine import BACKEND, own, project
 
-WORKSPACE = (
-    '[tool.uv.workspace]\nmembers = ["lib"]\n[tool.uv.sources]\nlib.workspace = true\n'
-)
+WORKSPACE = '[tool.uv.workspace]\nmembers = ["lib"]\n[tool.uv.sources]\nlib.workspace = true\n'
 PATH = '[tool.uv.sources]\nlib.path = "lib"\n'
 EDITABLE = '[tool.uv.sources]\nlib = {path = "lib", editable = true}\n'
 
 
-def deploy(machine, name, sources, *, word=None, library="", requirements=("lib",)):
+def deploy(machine, name, sources, *, word=None, data=None, library="", requirements=("lib",)):
     """Writes a bundle whose modules have its name as WORD, and gives its environment."""
     machine.write(
         {
-            f"{name}/pyproject.toml": project(
-                "mine", *requirements, more=BACKEND + sources
-            ),
+            f"{name}/pyproject.toml": project("mine", *requirements, more=BACKEND + sources),
             f"{name}/src/mine.py": f"WORD = {name!r}",
             f"{name}/lib/pyproject.toml": project("lib", more=BACKEND + library),
             f"{name}/lib/lib.py": f"WORD = {word or name!r}",
-            f"{name}/lib/words.txt": name,
+            f"{name}/lib/words.txt": data or name,
         }
     )
     machine.uv("lock", cwd=name)
@@ -40,9 +36,7 @@ def words(machine, name, *modules):
     return [machine.word(found, module) for module in modules]
 
 
-@pytest.mark.parametrize(
-    "sources", [WORKSPACE, EDITABLE], ids=["workspace", "editable path"]
-)
+@pytest.mark.parametrize("sources", [WORKSPACE, EDITABLE], ids=["workspace", "editable path"])
 def test_new_code_reuses_the_environment_and_needs_no_earlier_bundle(with_uv, sources):
     first, second = (deploy(with_uv, name, sources) for name in ("one", "two"))
     assert (second["dir"], second["built"]) == (first["dir"], False)
@@ -52,12 +46,22 @@ def test_new_code_reuses_the_environment_and_needs_no_earlier_bundle(with_uv, so
     assert words(with_uv, "two", "mine", "lib") == ["two", "two"]
 
 
-def test_a_copied_package_is_reused_until_it_changes(with_uv):
+def test_a_copied_package_is_reused_until_any_of_its_files_changes(with_uv):
     first = deploy(with_uv, "one", PATH)
-    assert deploy(with_uv, "two", PATH, word="one")["dir"] == first["dir"]
+    assert deploy(with_uv, "two", PATH, word="one", data="one")["dir"] == first["dir"]
     assert deploy(with_uv, "three", PATH)["dir"] != first["dir"]
     assert words(with_uv, "two", "mine", "lib") == ["two", "one"]
     assert words(with_uv, "three", "mine", "lib") == ["three", "three"]
+    with_uv.write({"four/lib/prompts/a.txt": ""})
+    assert deploy(with_uv, "four", PATH, word="one", data="one")["dir"] != first["dir"]
+
+
+def test_an_editable_package_with_dynamic_metadata_serves_one_bundle(with_uv):
+    for name in "one", "two":
+        deploy(with_uv, name, WORKSPACE)
+        file = with_uv.work / name / "lib/pyproject.toml"
+        file.write_text(file.read_text().replace("[project]", '[project]\ndynamic = ["readme"]'))
+        assert environment(with_uv, name)["built"]
 
 
 def test_another_dependency_or_lock_gives_another_environment(with_uv):
@@ -86,9 +90,9 @@ def test_an_environment_that_needs_more_than_paths_serves_one_bundle(
     with_uv, sources, option, module
 ):
     for name in "one", "two":
-        assert deploy(
-            with_uv, name, sources, word="same", library=f"[tool.tiny]\n{option}"
-        )["built"]
+        assert deploy(with_uv, name, sources, word="same", library=f"[tool.tiny]\n{option}")[
+            "built"
+        ]
     assert [words(with_uv, name, module) for name in ("one", "two")] == [
         ["one"],
         ["two"],
@@ -99,9 +103,7 @@ def test_a_clone_of_the_sdk_beside_the_folder_does_not_count(with_uv):
     sources = '[tool.uv.sources]\nsnakepit-sdk = {path = "../clone", editable = true}'
     names = "one/code", "two/code"
     for name in names:
-        with_uv.write(
-            {f"{name}/pyproject.toml": project("mine", "snakepit-sdk", more=sources)}
-        )
+        with_uv.write({f"{name}/pyproject.toml": project("mine", "snakepit-sdk", more=sources)})
     assert [environment(with_uv, name)["built"] for name in names] == [True, False]
 
 

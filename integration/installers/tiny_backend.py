@@ -11,10 +11,7 @@ def write_wheel(folder, name, version, files, requires=(), extras=None):
     about += [f"Requires-Dist: {requirement}" for requirement in requires]
     for extra, content in (extras or {}).items():
         about.append(f"Provides-Extra: {extra}")
-        about += [
-            f"Requires-Dist: {requirement}; extra == '{extra}'"
-            for requirement in content
-        ]
+        about += [f"Requires-Dist: {requirement}; extra == '{extra}'" for requirement in content]
     files = {
         **files,
         f"{stem}.dist-info/METADATA": "\n".join(about) + "\n",
@@ -37,9 +34,7 @@ def build(folder, files):
     requires = project.get("dependencies", [])
     if "dependencies" in project.get("dynamic", ()):
         requires = Path("requirements.txt").read_text().split()
-    return write_wheel(
-        folder, project["name"], project.get("version", "1"), files, requires
-    ).name
+    return write_wheel(folder, project["name"], project.get("version", "1"), files, requires).name
 
 
 def build_wheel(folder, *_, **__):
@@ -57,17 +52,11 @@ def build_editable(folder, *_, **__):
     """The option compile_in_place writes the module into the project."""
     for name, text in compiled("compile_in_place").items():
         Path(name).write_text(text)
-    return build(
-        folder, {f"{Path.cwd().name}.pth": f"{Path.cwd()}\n", **compiled("compile")}
-    )
+    return build(folder, {f"{Path.cwd().name}.pth": f"{Path.cwd()}\n", **compiled("compile")})
 
 
 def options():
-    return (
-        tomllib.loads(Path("pyproject.toml").read_text())
-        .get("tool", {})
-        .get("tiny", {})
-    )
+    return tomllib.loads(Path("pyproject.toml").read_text()).get("tool", {}).get("tiny", {})
 
 
 def compiled(option):

@@ -85,7 +85,7 @@ func TestUVProjectRunsWhateverUVSyncHasRemoved(t *testing.T) {
 	p.run(`cd shop; ! snakepit pack src/snakepit.yaml --no-python --python "$PYTHON" --out ../tools.pack`, "and its uv project is")
 }
 
-func TestUVProjectHasOneEnvironmentUnlessItsPoolNamesAPythonWithTheSDK(t *testing.T) {
+func TestUVProjectHasOneEnvironmentUnlessItsPythonHasTheSDK(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	p := withUV(t)
@@ -101,8 +101,8 @@ func TestUVProjectHasOneEnvironmentUnlessItsPoolNamesAPythonWithTheSDK(t *testin
 			t.Errorf("%s has another environment:\n%s", command, said)
 		}
 	}
-	p.run(`cd shop; uv sync --python "$PYTHON"; snakepit install-sdk; uv pip install six==1.17.0; `+call, "\n1.16.0\n")
-	p.run("cd shop; "+call+" --set python=.venv", "1.17.0\n")
+	p.run(`cd shop; uv sync --python "$PYTHON"; snakepit install-sdk; uv pip install six==1.17.0; `+call, "\n1.17.0\n")
+	p.run("cd shop; snakepit setup tools.py; "+call+" --set project=.", "\n1.16.0\n")
 	p.run("cd shop; uv pip uninstall snakepit-sdk; "+call+" --set python=.venv", "1.16.0\n")
 }
 

@@ -11,6 +11,9 @@ import (
 const (
 	// ConfigFile is the file of a bundle that describes its pools.
 	ConfigFile = "snakepit.yaml"
+	// FollowsUVFile is an empty file in a bundle that has a uv.lock. It has the bundle's pools follow that lock even if a
+	// node's Python has the SDK. A stored bundle without it stays in that Python.
+	FollowsUVFile = ".snakepit-follows-uv"
 	// IgnoreFile lists what a bundle leaves out, as a .gitignore does.
 	IgnoreFile = ".snakepitignore"
 

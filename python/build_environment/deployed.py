@@ -9,7 +9,8 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from .local import Origin, hash_of, is_generated, sources_in
+from .formats import digest, table_if_any
+from .local import Origin, hash_of, hashes_of, is_generated, sources_in
 from .store import stamp_of
 
 if TYPE_CHECKING:
@@ -32,14 +33,24 @@ def place_in(bundle: str, path: Path) -> str:
     return ""
 
 
-def stamps_in(bundle: str) -> dict[Path, str]:
-    """Gives a stamp for each file of a bundle, without caches and metadata."""
-    stamps: dict[Path, str] = {}
-    for parent, folders, names in os.walk(bundle) if bundle else ():
+def files_below(folder: str) -> list[Path]:
+    """Lists the files in a folder of a bundle, without caches and metadata."""
+    files: list[Path] = []
+    for parent, folders, names in os.walk(folder) if folder else ():
         folders[:] = [name for name in folders if not is_generated(name)]
-        files = (Path(parent, name) for name in names if not is_generated(name))
-        stamps |= {file: stamp_of(str(file)) for file in files}
-    return stamps
+        files += [Path(parent, name) for name in names if not is_generated(name)]
+    return files
+
+
+def stamps_in(bundle: str) -> dict[Path, str]:
+    """Gives a stamp for each file of a bundle."""
+    return {file: stamp_of(str(file)) for file in files_below(bundle)}
+
+
+def content_of_copy(bundle: str, package: Path) -> str:
+    """Digests all files of a bundle's package, since its backend may copy any of them."""
+    files = files_below(str(package)) if place_in(bundle, package) else []
+    return digest(hashes_of(files, package)) if files else ""
 
 
 def is_plain(package: "metadata.Distribution", origin: Origin) -> bool:
@@ -52,7 +63,9 @@ def is_plain(package: "metadata.Distribution", origin: Origin) -> bool:
     programs = {entry.name + end for entry in package.entry_points for end in ("", ".exe")}
     files = [f for f, is_own in files_of(package).items() if is_own or f.name not in programs]
     if origin.editable:
-        return all(map(has_only_paths, files))
+        project = table_if_any(origin.path / "pyproject.toml").get("project")
+        is_static = bool(project and not project.get("dynamic"))  # else the code may give a version
+        return is_static and all(map(has_only_paths, files))
     if origin.path.is_file():  # the key has all of an archive
         return True
     return set(map(hash_of, files)) <= set(map(hash_of, sources_in(origin.path)))

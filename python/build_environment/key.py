@@ -12,7 +12,7 @@ import sys
 import sysconfig
 from pathlib import Path
 
-from .deployed import place_in
+from .deployed import content_of_copy, place_in
 from .formats import digest
 from .indexes import NO_INDEX, configured, link_folders, remote_lists
 from .local import Locals, digest_of_archives, hash_of
@@ -40,7 +40,8 @@ class Key:
         locks = filter(None, (hash_of(d.lock) for d in needs.documents))
         self.indexes = sorted(set(configured(needs)))
         archives = ((f, digest_of_archives(f)) for f in self.locals.searched | link_folders(needs))
-        contents = *self.locals.contents(), *archives
+        copies = ((path, content_of_copy(r.bundle, path)) for path in self.locals.copied)
+        contents = *self.locals.contents(), *archives, *copies
         self.contents = {digest(self.name(path), content) for path, content in contents if content}
         self.unfetched: list[str] = []
         """The remote lists that `setup` can't read. A host reads none."""

@@ -212,7 +212,7 @@ func (p *program) connect(ctx context.Context, f callFlags) (backend.Host, strin
 	if !f.quiet {
 		l.Output = p.printed
 	}
-	if !sets(c, "log_level") {
+	if !sets(c, "log_level") && !f.quiet {
 		l.Logger = hclog.NewNullLogger() // the call's own error says what goes wrong
 	}
 	if c.HTTPListen != "" { // the port belongs to the service that runs with this configuration

@@ -139,7 +139,7 @@ func (c *Call) isYoung() bool { return time.Since(c.began)-time.Duration(c.queue
 // isPinned reports whether the call is expected to need this process's engine until its end.
 func (c *Call) isPinned() bool {
 	if c.leg.Load() == nil {
-		mayBeginSoon := !driver.IsPatient(&c.req) // Any other call begins or fails within queue_timeout.
+		mayBeginSoon := !driver.IsPatient(&c.req) // A patient call may wait for minutes.
 		return !c.req.Resumable || (mayBeginSoon && c.isFragile())
 	}
 	leg, isOwn := c.Leg().(ownLeg)

@@ -101,8 +101,7 @@ func callerSession(ctx context.Context) driver.SessionID {
 
 // Function returns the runner of a tool.
 func (t *HostTools) Function(tool *HostTool) toolfunc.Function {
-	f := toolfunc.Function{Tool: tool.Name, Func: tool.Func, Log: t.log.Error}
-	return f
+	return toolfunc.Function{Tool: tool.Name, Func: tool.Func, Log: t.log.Error}
 }
 
 // list is the function of ListTool: it returns a list of maps with name, description and

@@ -35,13 +35,18 @@ export async function jobRecord(id, operates) {
   ];
 }
 
+/** Counts how often the view was left, so that a late answer isn't kept. */
+let visits = 0;
+
 /** Gives undefined if there is no such job. @param {string} id */
 async function recordOf(id) {
+  const visit = visits;
   const [listed] = (await get(`/v1/jobs?${queryOf({ prefix: id, limit: 1 })}`)).jobs; // an id sorts before all that begin with it
   const version = listed?.id === id && JSON.stringify({ ...listed, progress: undefined });
   if (version && version === kept.version) return { ...kept, job: { ...kept.job, progress: listed.progress } };
   try {
     const { arguments: args, result, ...job } = parse(await read(`/v1/jobs/${segment(id)}/record`));
+    if (visit !== visits) return undefined;
     const texts = { arguments: JSON.stringify(args, null, 2), result: JSON.stringify(result, null, 2) };
     kept = { version, job, texts, table: kept.job?.id === id ? kept.table : new PagedTable(isSchedule(job) ? "runs" : "needed jobs") };
     return kept;
@@ -54,6 +59,7 @@ async function recordOf(id) {
 /** Drops the record when the view is left. The next login may have other rights. */
 export function forgetRecord() {
   kept = {};
+  visits++;
 }
 
 /** Lists a schedule's runs, the latest first. @param {string} id */

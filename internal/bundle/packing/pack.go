@@ -15,8 +15,11 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path"
+	"slices"
 
 	"github.com/snakepit-go/snakepit/internal/bundle"
+	"github.com/snakepit-go/snakepit/internal/uvproject"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -36,6 +39,11 @@ func (f *Folder) Pack(w io.Writer) error {
 	}
 	if _, err := archive.Write(f.config); err != nil {
 		return err
+	}
+	if slices.ContainsFunc(f.entries, func(e entry) bool { return path.Base(e.name) == uvproject.LockFile }) {
+		if err := archive.WriteHeader(fileHeader(entry{name: bundle.FollowsUVFile})); err != nil {
+			return err
+		}
 	}
 	for _, e := range f.entries {
 		if err := pack(archive, e); err != nil {

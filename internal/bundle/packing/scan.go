@@ -114,7 +114,7 @@ func (f *Folder) list(v visit) error {
 		if st, err := os.Stat(e.source); err == nil { // add reports the error, unless the entry is left out
 			e.mode, e.size = st.Mode(), st.Size()
 		}
-		if e.name == bundle.ConfigFile || f.leavesOut(e, v.ignores) {
+		if e.name == bundle.ConfigFile || e.name == bundle.FollowsUVFile || f.leavesOut(e, v.ignores) {
 			continue
 		}
 		if err := f.add(e, v); err != nil {
