@@ -78,7 +78,7 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 			continue
 		}
 		if err == nil && r.ProtectsSessions {
-			err = trial.refusal()
+			err = cmp.Or(trial.refusal(), d.h.jobs.CheckSchedules(p.Name, trial.tools))
 		}
 		if err == nil {
 			warnings, err = d.checkJobs(ctx, r, p.Name, trial.tools, warnings)

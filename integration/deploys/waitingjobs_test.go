@@ -29,6 +29,7 @@ func TestDeployRefusesCodeThatWaitingJobsDoNotFit(t *testing.T) {
 	n.want("deploy "+s.withTool("renamed", "@tool\ndef index(part: int): ..."), `exit 1…"part-1"…no argument "n"…version 1 stays`)
 	n.want("deploy "+s.withTool("gone", "@tool\ndef other(): ..."), `exit 1…"part-1"…the tool is gone`)
 	n.want("deploy "+s.withTool("narrower", "@tool\ndef index(n: int): ..."), "exit 0…!warning")
+	n.want("deploy "+s.withTool("late", "@tool(cron='30 25 * * *')\ndef index(n: int = 0): ..."), "exit 1…the tool index…is wrong…25")
 	n.want("deploy --protect-sessions=false renamed", `exit 0…warning…"part-1"`)
 }
 

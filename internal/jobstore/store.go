@@ -137,6 +137,7 @@ type Census struct {
 
 	OldestPool string                   // of the job of OldestDue
 	Unreadable int64                    // how many jobs have rows that can't be read, and so don't run
+	HasBlocked bool                     // a job waits for one that has failed or was cancelled
 	Ended      map[jobwire.State]uint64 // by this process
 	Trouble    error                    // why the database can't be used; nil: it can
 }

@@ -160,6 +160,9 @@ func (l *Layer) Warnings() (all []string) {
 	if pools := l.heldPools.Load(); pools != nil && l.RunningIn(*pools) > 0 {
 		all = append(all, "an upgrade waits for the running jobs of the pools that it changes, "+strings.Join(*pools, ", ")+": `snakepit jobs --state running` lists them")
 	}
+	if census.HasBlocked {
+		all = append(all, "stored jobs are blocked by jobs that have failed or were cancelled: `snakepit jobs --state queued` names those; retry them, or cancel the blocked ones")
+	}
 	if census.Unreadable > 0 {
 		all = append(all, fmt.Sprintf("%d stored jobs can't be read, and don't run; they are kept as unreadable in the tables job and inbox: delete those rows, or mend them and restart or upgrade a host", census.Unreadable))
 	}

@@ -47,6 +47,27 @@ func declarationsOf(tools []driver.OfferedTool) map[string]declaration {
 	return all
 }
 
+func (d declaration) submission() *jobwire.Submission {
+	return &jobwire.Submission{Tool: d.tool, Pool: d.pool, Args: []byte(noArguments), Cron: d.cron, Zone: d.zone, Every: d.every.Microseconds(), Replace: true}
+}
+
+// CheckSchedules refuses a pool's tools if one declares a schedule that can't be read. Without a driver, none can run.
+func (l *Layer) CheckSchedules(pool string, tools []driver.Tool) error {
+	if l.cfg.Driver == nil {
+		return nil
+	}
+	for _, t := range tools {
+		for id, d := range declarationsOf([]driver.OfferedTool{{Tool: t, Pool: pool}}) {
+			if err := l.cfg.Driver.Check(jobstore.New{ID: id, Plan: *d.submission()}); err != nil {
+				e := errdefs.New(errdefs.StartFailed, "the schedule that the tool %s of pool %s declares is wrong: %s", d.tool, pool, errdefs.MessageOf(err))
+				e.Hint = errdefs.Of(err).Hint
+				return e
+			}
+		}
+	}
+	return nil
+}
+
 // declarationsFor returns what the code of the live nodes declares for an id.
 func (l *Layer) declarationsFor(id string) (all []declaration) {
 	if !strings.HasPrefix(id, schedulePrefix) {
@@ -103,8 +124,7 @@ func (k keeper) keep(ctx context.Context, own map[string]declaration) (warnings 
 			continue
 		}
 		if err := k.declare(ctx, id, own[id]); err != nil && ctx.Err() == nil {
-			e := errdefs.Of(err)
-			warnings = append(warnings, strings.TrimSuffix("the schedule that the tool "+own[id].tool+" of pool "+own[id].pool+" declares isn't in force: "+e.Message+"; "+e.Hint, "; "))
+			warnings = append(warnings, own[id].notInForce(errdefs.Of(err), present[id]))
 		}
 	}
 	started := k.lookups.Shares()
@@ -116,9 +136,17 @@ func (k keeper) keep(ctx context.Context, own map[string]declaration) (warnings 
 	return warnings
 }
 
+// notInForce is the warning for a schedule that wasn't stored. earlier is the zero Job if the store has none.
+func (d declaration) notInForce(why *errdefs.Error, earlier jobwire.Job) string {
+	text := "the schedule that the tool " + d.tool + " of pool " + d.pool + " declares isn't in force"
+	if earlier.ID != "" {
+		text += ", and its earlier one goes on"
+	}
+	return strings.TrimSuffix(text+": "+why.Message+"; "+why.Hint, "; ")
+}
+
 func (k keeper) declare(ctx context.Context, id string, d declaration) error {
-	job := &jobwire.Submission{Tool: d.tool, Pool: d.pool, Args: []byte(noArguments), Cron: d.cron, Zone: d.zone, Every: d.every.Microseconds(), Replace: true}
-	_, err := k.submit(ctx, request{Request: jobwire.Request{Op: jobwire.Submit, ID: id, Job: job}, caller: caller{identity: identity.Local}, isDeclaration: true})
+	_, err := k.submit(ctx, request{Request: jobwire.Request{Op: jobwire.Submit, ID: id, Job: d.submission()}, caller: caller{identity: identity.Local}, isDeclaration: true})
 	if err == nil {
 		k.stored[id] = d
 	}

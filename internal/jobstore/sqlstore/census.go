@@ -19,6 +19,7 @@ type census struct {
 	summary    jobwire.Summary
 	oldestPool string
 	unreadable int64
+	hasBlocked bool
 	ended      map[jobwire.State]uint64
 	readErr    error // of the latest summary or heartbeat
 	writeErr   error // of the latest transaction
@@ -41,6 +42,7 @@ func (s *store) readSummary(ctx context.Context) (sum jobwire.Summary, err error
 		coalesce((SELECT min(at) FROM (SELECT min(at) AS at FROM snakepit.job WHERE state = 'queued'
 			UNION ALL SELECT min(at) FROM snakepit.job WHERE state = 'blocked') firsts WHERE at <= ?), 0),
 		coalesce((SELECT pool FROM snakepit.job WHERE state = 'queued' ORDER BY at LIMIT 1), ''),
+		EXISTS (SELECT 1 FROM snakepit.job WHERE state = 'blocked'),
 		(SELECT count(*) FROM snakepit.job WHERE state = '` + string(stateUnreadable) + `')`
 	inInbox := ""
 	if s.db.IsShared {
@@ -48,14 +50,15 @@ func (s *store) readSummary(ctx context.Context) (sum jobwire.Summary, err error
 	}
 	var owner, oldestPool string
 	var unfinished, unreadable int64
-	targets := []any{&owner, &sum.Paused, &unfinished, &sum.Bytes, &sum.Running, &sum.OldestDue, &oldestPool, &unreadable}
+	var hasBlocked bool
+	targets := []any{&owner, &sum.Paused, &unfinished, &sum.Bytes, &sum.Running, &sum.OldestDue, &oldestPool, &hasBlocked, &unreadable}
 	if err := s.db.reads().one(ctx, targets, query+inInbox+" FROM snakepit.store", s.clock.now()); err != nil {
 		return sum, err
 	}
 	sum.Queued = unfinished - sum.Running
 	s.census.mu.Lock()
 	defer s.census.mu.Unlock()
-	s.census.summary, s.census.oldestPool, s.census.unreadable = sum, oldestPool, unreadable
+	s.census.summary, s.census.oldestPool, s.census.unreadable, s.census.hasBlocked = sum, oldestPool, unreadable, hasBlocked
 	return sum, s.checkOwner(owner)
 }
 
@@ -64,7 +67,7 @@ func (s *store) Census() jobstore.Census {
 	s.census.mu.Lock()
 	defer s.census.mu.Unlock()
 	return jobstore.Census{
-		Summary: s.census.summary, OldestPool: s.census.oldestPool, Unreadable: s.census.unreadable,
+		Summary: s.census.summary, OldestPool: s.census.oldestPool, Unreadable: s.census.unreadable, HasBlocked: s.census.hasBlocked,
 		Ended: maps.Clone(s.census.ended), Trouble: cmp.Or(s.census.readErr, s.census.writeErr),
 	}
 }

@@ -101,6 +101,10 @@ func (c *change) retry(j job) error {
 		e := errdefs.New(errdefs.Conflict, "the job repeats, and goes on; only its runs are retried")
 		e.Hint = "a run is a job whose id begins with this one's and @; `snakepit jobs --state failed` lists those that have failed"
 		return e
+	case j.state == stateBlocked:
+		e := errdefs.New(errdefs.Conflict, "the job is blocked by a job that it needs, which has failed or was cancelled")
+		e.Hint = "retry that one, which this job names as blocked_by"
+		return e
 	case j.state != jobwire.Failed && j.state != jobwire.Cancelled:
 		e := errdefs.New(errdefs.Conflict, "the job is %s; only a failed or cancelled job is retried", j.describe().State)
 		e.Hint = "to run it anew, submit it with replace"

@@ -180,7 +180,7 @@ func (j job) describe() jobwire.Job {
 		d.State, d.Progress = jobwire.Queued, &jobwire.Progress{Done: float64(j.Needs.Total - j.Needs.Open), Total: float64(j.Needs.Total)}
 	}
 	if j.state == stateBlocked {
-		d.BlockedBy = j.Needs.BlockedBy
+		d.BlockedBy, d.Progress.Message = j.Needs.BlockedBy, "blocked: a job that it needs has failed or was cancelled"
 	}
 	if j.OutcomeSize > 0 {
 		d.OutcomeOf, d.HasFailed = j.nameOfAttempt(j.OutcomeSerial-1), j.HasFailed

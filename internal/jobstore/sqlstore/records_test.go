@@ -3,6 +3,7 @@
 package sqlstore_test
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -153,6 +154,10 @@ func jobWaitsForThoseThatItNeeds(r *rig) {
 	if job := r.await("sum", jobwire.Queued); job.BlockedBy != "b" {
 		r.t.Errorf("%+v", job)
 	}
+	if _, err := r.Retry(r.t.Context(), "sum"); !strings.Contains(fmt.Sprint(err), "blocked") {
+		r.t.Errorf("a retry of the blocked job gives %v", err)
+	}
+	r.until("the census has it", func() bool { return r.summary().Queued > 0 && r.Census().HasBlocked })
 	r.submit("other", jobwire.Submission{Session: "s"})
 	r.next("other").succeed("")
 	r.await("other", jobwire.Done)

@@ -43,6 +43,11 @@ class RealHost:
         """Gives the same host, with a session or a timeout in seconds for its calls."""
         return replace(self, session=session or self.session, timeout=timeout or self.timeout)
 
+    @property
+    def client(self) -> Client:
+        """The host's client, which also has its stored jobs."""
+        return self._stub.using(session=self.session or None, timeout=self.timeout or None)
+
     def call(self, tool: str, /, **arguments: object) -> Any:
         """Gives a tool's result, or the list of its chunks."""
         return self._configured().call(tool, **arguments)
