@@ -15,10 +15,11 @@ import (
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
-func startWithJobs(t *testing.T) *embed.Host {
+func startWithJobs(t *testing.T, set ...string) *embed.Host {
 	t.Helper()
 	sp, err := embed.Start(t.Context(), embed.Config{
-		Adapter: "testdata/hints.py", Workers: 1, DataDir: t.TempDir(), Jobs: sqlite.Driver(), Set: []string{"python=" + program.Python(t)},
+		Adapter: "testdata/hints.py", Workers: 1, DataDir: t.TempDir(), Jobs: sqlite.Driver(), Serve: true,
+		Set: append(set, "python="+program.Python(t)),
 	})
 	must(t, err)
 	t.Cleanup(func() { _ = sp.Close() })

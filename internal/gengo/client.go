@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/internal/tooltypes"
 )
 
 // Header is the first line of a generated file.
@@ -28,7 +29,8 @@ type file struct {
 	imports  map[string]bool
 	types    []string          // the declarations
 	declared map[string]string // the names of types, by their identity
-	classes  map[string]bool   // the names of the classes in results; nil while those are declared
+	inputs   inputs
+	classes  map[string]bool // the names of the classes in results; nil while those are declared
 }
 
 // Write gives the formatted source of a client for the tools.
@@ -41,6 +43,7 @@ func Write(tools []snakepit.Tool, cfg Config) ([]byte, error) {
 		names:    scope{"Client": true, "New": true},
 		imports:  map[string]bool{"context": true, "slices": true},
 		declared: map[string]string{},
+		inputs:   inputsOf(methods),
 	}
 	f.declareTypes(methods)
 	var code, table strings.Builder
@@ -69,7 +72,7 @@ func (f *file) declareTypes(methods []*method) {
 	for _, m := range methods {
 		if m.args != "" {
 			doc := comment(fmt.Sprintf("%s has the arguments of [Client.%s].", m.args, m.name))
-			code := doc + f.structCode(m.types.Args, m.args, m.name)
+			code := doc + f.structCode(m.types.Args, m.args, m.name, []*tooltypes.Type{m.types.Args})
 			f.types = append(f.types, code)
 		}
 		if m.types.Input != nil {

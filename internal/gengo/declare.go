@@ -124,28 +124,32 @@ func (f *file) structure(t *tooltypes.Type, place string) string {
 	if t.Name == "File" && len(t.Fields) == 2 && t.Fields[0].Key == "$file" {
 		return f.imported("values.File")
 	}
-	return f.declare(t, place, func(name string) string { return classComment(t, name) + f.structCode(t, name, name) })
+	return f.declare(t, place, func(name string) string {
+		return classComment(t, name) + f.structCode(t, name, name, f.inputs[identity(t)])
+	})
 }
 
 // structCode declares a struct. The types of its fields that need a name get one that starts with place.
-func (f *file) structCode(t *tooltypes.Type, name, place string) string {
+// taken lists the classes that tools take as this struct; it's empty for a struct that only results have.
+func (f *file) structCode(t *tooltypes.Type, name, place string, taken []*tooltypes.Type) string {
 	var fields strings.Builder
 	names, keys := scope{"MarshalJSON": true, "UnmarshalJSON": true}, map[string]bool{}
-	needsMethods := t.Ordered || t.Rest != nil
+	isInput, needsMethods := len(taken) > 0, t.Ordered || t.Rest != nil
 	var texts []string
 	for _, field := range t.Fields {
 		texts = append(texts, cmp.Or(field.Name, field.Key))
 	}
 	stable := stableNames(texts, exported)
-	for _, field := range t.Fields {
+	for i, field := range t.Fields {
 		if keys[field.Key] { // two fields with one alias get the same value
 			continue
 		}
 		keys[field.Key] = true
 		fieldName := names.claim(stable[cmp.Or(field.Name, field.Key)])
 		goType := f.fieldType(t, field, place+fieldName)
-		needsMethods = needsMethods || isForeignToJSON(field, goType)
-		fmt.Fprintf(&fields, "%s%s %s `%s`\n", comment(field.Doc+"\n"+noteOn(field, goType)), fieldName, goType, tagOf(t, field, goType))
+		needsMethods = needsMethods || isForeignToJSON(field, goType) || isInput && hasContainer(goType)
+		tag := tagOf(t, field, goType, keyMarks(t, i, taken))
+		fmt.Fprintf(&fields, "%s%s %s `%s`\n", comment(field.Doc+"\n"+noteOn(field, goType)), fieldName, goType, tag)
 	}
 	if t.Rest != nil {
 		rest := names.claim("Extra")
@@ -153,7 +157,9 @@ func (f *file) structCode(t *tooltypes.Type, name, place string) string {
 	}
 	code := fmt.Sprintf("type %s struct {\n%s}\n", name, &fields)
 	if needsMethods {
-		code += f.jsonMethods(name)
+		code += f.jsonMethods(name, isInput)
+	} else if isInput && len(t.Fields) > 0 {
+		code += f.unmarshalMethod(name, isInput)
 	}
 	return code
 }
@@ -222,7 +228,7 @@ func hasImages(t *tooltypes.Type) bool {
 	return len(options) == 1 && (options[0].Kind == tooltypes.Image || options[0].Kind == tooltypes.List && hasImages(options[0].Of[0]))
 }
 
-func tagOf(owner *tooltypes.Type, field tooltypes.Field, goType string) string {
+func tagOf(owner *tooltypes.Type, field tooltypes.Field, goType string, keyMarks []string) string {
 	var marks []string
 	if owner.Ordered {
 		marks = append(marks, "ordered")
@@ -233,9 +239,7 @@ func tagOf(owner *tooltypes.Type, field tooltypes.Field, goType string) string {
 	if hasImages(field.Type) {
 		marks = append(marks, "image")
 	}
-	if field.Alias != "" {
-		marks = append(marks, "alias="+url.QueryEscape(field.Alias))
-	}
+	marks = append(marks, keyMarks...)
 	name := field.Key
 	if !plainKey.MatchString(name) {
 		name, marks = "-", append(marks, "key="+url.QueryEscape(field.Key))

@@ -9,20 +9,31 @@ import (
 )
 
 // jsonMethods returns the methods by which encoding/json reads and writes a struct as Python does.
-func (f *file) jsonMethods(name string) string {
+func (f *file) jsonMethods(name string, isInput bool) string {
 	return fmt.Sprintf(`
 // MarshalJSON writes the JSON that Python has for this type.
-func (v %[1]s) MarshalJSON() ([]byte, error) { return %[2]s(v) }
+func (v %s) MarshalJSON() ([]byte, error) { return %s(v) }
+`, name, f.imported("values.MarshalStruct")) + f.unmarshalMethod(name, isInput)
+}
 
-// UnmarshalJSON reads the JSON that Python has for this type.
-func (v *%[1]s) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
-`, name, f.imported("values.MarshalStruct"))
+func (f *file) unmarshalMethod(name string, isInput bool) string {
+	doc, function := "reads the JSON that Python has for this type.", "values.UnmarshalStruct"
+	if isInput {
+		doc, function = "reads the JSON that a tool takes for this type. Errors: invalid_arguments.", "values.UnmarshalInput"
+	}
+	return fmt.Sprintf("\n// UnmarshalJSON %s\nfunc (v *%s) UnmarshalJSON(text []byte) error { return %s(text, v) }\n", doc, name, f.imported(function))
 }
 
 // isForeignToJSON reports whether encoding/json would get a field wrong by itself. Structs without such a field get no
-// methods, since a struct that embeds them would inherit those.
+// MarshalJSON, since a struct that embeds them would inherit it.
 func isForeignToJSON(field tooltypes.Field, goType string) bool {
 	element := goType[strings.LastIndexAny(goType, "*]")+1:]
 	return field.Alias != "" || constantOf(field) != "" || !plainKey.MatchString(field.Key) || strings.HasPrefix(goType, "**") ||
 		slices.Contains([]string{"time.Duration", "complex64", "complex128"}, element)
+}
+
+// hasContainer reports whether a Go type has a slice or a map. encoding/json writes a nil one as null, which no tool
+// takes for it.
+func hasContainer(goType string) bool {
+	return strings.Contains(goType, "[]") || strings.Contains(goType, "map[") || strings.Contains(goType, "values.Map")
 }

@@ -105,7 +105,8 @@ func (f *file) tuple(t *tooltypes.Type, place string) string {
 		for i, item := range t.Of {
 			fmt.Fprintf(&fields, "V%d %s `snakepit:\"item\"`\n", i, f.typeOf(item, fmt.Sprint(name, "V", i)))
 		}
-		return comment(fmt.Sprintf("%s is a %s.", name, t)) + fmt.Sprintf("type %s struct {\n%s}\n", name, &fields) + f.jsonMethods(name)
+		return comment(fmt.Sprintf("%s is a %s.", name, t)) + fmt.Sprintf("type %s struct {\n%s}\n", name, &fields) +
+			f.jsonMethods(name, f.inputs[identity(t)] != nil)
 	})
 }
 
@@ -158,16 +159,22 @@ func areTagged(options []*tooltypes.Type) bool {
 	})
 }
 
-func (f *file) taggedUnion(options []*tooltypes.Type, place string) string {
+func unionOf(options []*tooltypes.Type) *tooltypes.Type {
 	union := &tooltypes.Type{Kind: tooltypes.Union, Of: options}
 	if len(options) <= maxNamed {
 		union.Name = strings.ReplaceAll(union.String(), "|", "or")
 	}
+	return union
+}
+
+func (f *file) taggedUnion(options []*tooltypes.Type, place string) string {
+	union := unionOf(options)
 	return f.declare(union, place, func(name string) string {
 		var fields strings.Builder
 		for _, option := range options {
 			fmt.Fprintf(&fields, "%[1]s *%[1]s `json:\",omitzero\" snakepit:\"option\"`\n", f.typeOf(option, name+"Option"))
 		}
-		return fmt.Sprintf("// %[1]s is a union: exactly one of its fields is set.\ntype %[1]s struct {\n%s}\n", name, &fields) + f.jsonMethods(name)
+		return fmt.Sprintf("// %[1]s is a union: exactly one of its fields is set.\ntype %[1]s struct {\n%s}\n", name, &fields) +
+			f.jsonMethods(name, f.inputs[identity(union)] != nil)
 	})
 }

@@ -97,7 +97,7 @@ func (r *schemaReader) fill(t *Type, s schema) {
 	required, _ := s["required"].([]any)
 	for _, key := range slices.Sorted(maps.Keys(properties)) {
 		property, _ := properties[key].(schema)
-		f := Field{Key: key, Type: r.read(property)}
+		f := Field{Key: key, Synonyms: synonymsOf(key, s), Type: r.read(property)}
 		f.Doc, _ = property["description"].(string)
 		_, nullable := f.Type.Options()
 		switch {
@@ -115,6 +115,18 @@ func (r *schemaReader) fill(t *Type, s schema) {
 	if isTyped || isOpen {
 		t.Rest = r.read(rest)
 	}
+}
+
+// synonymsOf lists the other names that the schema s has for its property key.
+func synonymsOf(key string, s schema) (names []string) {
+	hints, _ := s["x-snakepit"].(schema)
+	synonyms, _ := hints["synonyms"].(schema)
+	for _, name := range slices.Sorted(maps.Keys(synonyms)) {
+		if synonyms[name] == key {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 func enumOf(values []any) *Type {

@@ -73,12 +73,13 @@ type Type struct {
 
 // Field is a field of a struct, or an argument.
 type Field struct {
-	Key     string `json:"key"`
-	Name    string `json:"name,omitempty"`  // in Python, if Key is an alias
-	Alias   string `json:"alias,omitempty"` // the other key that a dict in a result may have
-	Type    *Type  `json:"type"`
-	Default string `json:"default,omitempty"`
-	Doc     string `json:"doc,omitempty"`
+	Key      string   `json:"key"`
+	Name     string   `json:"name,omitempty"`     // in Python, if Key is an alias
+	Alias    string   `json:"alias,omitempty"`    // the other key that a dict in a result may have
+	Synonyms []string `json:"synonyms,omitempty"` // the other keys that the worker reads, the preferred one first
+	Type     *Type    `json:"type"`
+	Default  string   `json:"default,omitempty"`
+	Doc      string   `json:"doc,omitempty"`
 }
 
 // Member is a value of an enum.
@@ -123,7 +124,7 @@ func Bare(from Source) (string, error) {
 	s.every(func(t *Type) bool {
 		t.Name, t.Doc = "", ""
 		for i := range t.Fields {
-			t.Fields[i].Name, t.Fields[i].Doc = "", ""
+			t.Fields[i].Name, t.Fields[i].Doc, t.Fields[i].Synonyms = "", "", nil
 		}
 		for i, m := range t.Members {
 			if m.Name == m.Value {

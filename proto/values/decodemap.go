@@ -1,12 +1,22 @@
 package values
 
-import "reflect"
+import (
+	"reflect"
+	"slices"
+)
 
 // structure reads a map into a struct.
 func (d decoder) structure(v reflect.Value) error {
 	form := formOf(v.Type())
 	if form.union {
 		return d.option(v)
+	}
+	if form.byNames != nil {
+		entries, err := d.peekEntries()
+		if err != nil {
+			return err
+		}
+		form = formFor(entries, form)
 	}
 	n, err := d.mapLen()
 	if err != nil {
@@ -22,7 +32,7 @@ func (d decoder) structure(v reflect.Value) error {
 // fields reads n entries into a struct, and calls before ahead of each entry.
 func (d decoder) fields(v reflect.Value, form *typeForm, n int, before func(int) error) error {
 	fields := form.fields
-	seen := make([]bool, len(fields))
+	seen := make([]rank, len(fields))
 	for i := range n {
 		if err := before(i); err != nil {
 			return err
@@ -34,7 +44,7 @@ func (d decoder) fields(v reflect.Value, form *typeForm, n int, before func(int)
 	return d.missing(v.Type(), fields, seen)
 }
 
-func (d decoder) field(v reflect.Value, form *typeForm, seen []bool) error {
+func (d decoder) field(v reflect.Value, form *typeForm, seen []rank) error {
 	fields := form.fields
 	key, err := d.parser().any()
 	if err != nil {
@@ -54,10 +64,14 @@ func (d decoder) field(v reflect.Value, form *typeForm, seen []bool) error {
 		}
 		return d.skip()
 	}
-	if seen[i] && name != "" && name == fields[i].alias { // the field's own key wins
+	given := fields[i].rankOf(name)
+	if seen[i] != unseen && given > seen[i] {
 		return d.skip()
 	}
-	seen[i] = true
+	if given < seen[i] { // nothing stays of what another key has given
+		fieldAt(v, fields[i].index).SetZero()
+	}
+	seen[i] = given
 	if k, _ := d.kind(); k == kindNil { // value reports an error
 		d = d.forNone(fields[i])
 	}
@@ -71,7 +85,7 @@ func (d decoder) field(v reflect.Value, form *typeForm, seen []bool) error {
 // and X are two fields.
 func (d decoder) find(fields []field, name string) int {
 	i := findField(fields, name)
-	if i >= 0 && d.rules.Complete && fields[i].tagged && fields[i].name != name && fields[i].alias != name {
+	if i >= 0 && d.rules.Complete && fields[i].tagged && fields[i].name != name && !slices.Contains(fields[i].aliases, name) {
 		return -1
 	}
 	return i

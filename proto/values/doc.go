@@ -32,7 +32,7 @@
 //
 // # Errors
 //
-// Every error is an *[Error] with the path to the value that is wrong. Data is
+// Every error is or wraps an *[Error] with the path to the value that is wrong. Data is
 // never trusted: a declared length allocates nothing that the data doesn't hold,
 // and nesting ends at [MaxDepth].
 package values

@@ -50,8 +50,10 @@ func atIndex(err error, i int) error {
 	if err == nil {
 		return nil
 	}
-	return inside(err, "["+strconv.Itoa(i)+"]")
+	return inside(err, indexSegment(i))
 }
+
+func indexSegment(i int) string { return "[" + strconv.Itoa(i) + "]" }
 
 func inside(err error, segment string) error {
 	var f *fault

@@ -28,17 +28,18 @@ func FieldsOf(t reflect.Type) []Field {
 
 // A field is a Field with what encoding and decoding need.
 type field struct {
-	name      string
-	index     []int
-	omitEmpty bool
-	omitZero  bool
-	quoted    bool   // a number or bool that travels as text
-	image     bool   // an image.Image travels as its pixels
-	array     bool   // slices of numbers that travel as an ndarray
-	tagged    bool   // a tag gives the name
-	needed    bool   // it's required, even as a pointer or an interface
-	alias     string // another key from which it's read; empty: none
-	constant  string // what travels for the zero value; empty: that value itself
+	name       string
+	index      []int
+	omitEmpty  bool
+	omitZero   bool
+	quoted     bool     // a number or bool that travels as text
+	image      bool     // an image.Image travels as its pixels
+	array      bool     // slices of numbers that travel as an ndarray
+	tagged     bool     // a tag gives the name
+	needed     bool     // it's required, even as a pointer or an interface
+	aliases    []string // other keys from which it's read, the preferred one first
+	pythonName string   // set in a struct in which it may be another field's key
+	constant   string   // what travels for the zero value; empty: that value itself
 }
 
 // required reports whether the field is an argument that must be given.
@@ -91,8 +92,8 @@ func newField(sf reflect.StructField, index []int, name string, options []string
 	f := field{
 		name: name, index: index, tagged: name != "" || marks.Has("key"),
 		omitEmpty: has("omitempty"), omitZero: has("omitzero"), quoted: has("string") && isQuotable(sf.Type),
-		needed: marks.Has("required"), constant: marks.Get("const"), array: marks.Has("array"), alias: marks.Get("alias"),
-		image: marks.Has("image"),
+		needed: marks.Has("required"), constant: marks.Get("const"), array: marks.Has("array"), aliases: marks["alias"],
+		image: marks.Has("image"), pythonName: marks.Get("name"),
 	}
 	if !f.tagged {
 		f.name = sf.Name
@@ -139,7 +140,7 @@ func exactField(fields []field, name string) int {
 	if i >= 0 || name == "" {
 		return i
 	}
-	return slices.IndexFunc(fields, func(f field) bool { return f.alias == name })
+	return slices.IndexFunc(fields, func(f field) bool { return slices.Contains(f.aliases, name) })
 }
 
 // findField looks for a name: exactly, else without regard to case.

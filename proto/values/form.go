@@ -31,6 +31,7 @@ type typeForm struct {
 	leaf        bool        // it's one of the types that this package writes
 	enums       bool        // it is an enum, or can hold one
 	fields      []field     // of a struct
+	byNames     *typeForm   // see formByNames
 	warned      atomic.Bool // the log has said that the type is hidden
 }
 
@@ -46,6 +47,7 @@ func formOf(t reflect.Type) *typeForm {
 	f := &typeForm{write: formWritten(t), read: formRead(t), leaf: isLeaf(t), enums: holdsEnums(t, map[reflect.Type]bool{})}
 	if t.Kind() == reflect.Struct {
 		f.fields, f.layout = fieldsOf(t), structLayout(t)
+		f.byNames = formByNames(f)
 	}
 	// Goroutines that meet a type at once must share one form, or each would warn of it.
 	first, _ := forms.LoadOrStore(t, f)

@@ -102,15 +102,10 @@ func (d decoder) items(v reflect.Value, n int) error {
 
 // option reads a map into that option of a union whose constants the map has.
 func (d decoder) option(v reflect.Value) error {
-	start := d.offset()
-	got, err := d.parser().any()
+	entries, err := d.peekEntries()
 	if err != nil {
 		return err
 	}
-	if _, err := d.src.Seek(int64(start), io.SeekStart); err != nil {
-		return err
-	}
-	entries, _ := got.(map[string]any)
 	v.SetZero()
 	for _, f := range formOf(v.Type()).fields {
 		option := fieldAt(v, f.index)
@@ -121,6 +116,21 @@ func (d decoder) option(v reflect.Value) error {
 	return faultf("the value has the tag of no option of %s", v.Type())
 }
 
+// peekEntries returns the entries of the next value, a map, and leaves that value unread.
+func (d decoder) peekEntries() (map[string]any, error) {
+	start := d.offset()
+	got, err := d.parser().any()
+	if err != nil {
+		return nil, err
+	}
+	entries, _ := got.(map[string]any)
+	_, err = d.src.Seek(int64(start), io.SeekStart)
+	return entries, err
+}
+
 func hasConstants(entries map[string]any, t reflect.Type) bool {
-	return !slices.ContainsFunc(formOf(t).fields, func(f field) bool { return f.constant != "" && entries[f.name] != f.constant })
+	return !slices.ContainsFunc(formFor(entries, formOf(t)).fields, func(f field) bool {
+		key, _ := keyIn(entries, f)
+		return f.constant != "" && entries[key] != f.constant
+	})
 }

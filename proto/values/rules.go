@@ -69,14 +69,14 @@ func (d decoder) forNone(f field) decoder {
 }
 
 // missing refuses a struct of type t that lacks a field which the rules want.
-func (d decoder) missing(t reflect.Type, fields []field, seen []bool) error {
+func (d decoder) missing(t reflect.Type, fields []field, seen []rank) error {
 	isExact := d.rules.Strict || d.rules.Complete
 	if d.rules.Zeros && !isExact {
 		return nil
 	}
 	for i, f := range fields {
 		switch {
-		case seen[i] || !f.required(t):
+		case seen[i] != unseen || !f.required(t):
 		case isExact:
 			return within(faultf("it's missing"), f.name)
 		case !f.mayBeAbsent(t):

@@ -172,11 +172,11 @@ func takesAnyCell(t reflect.Type) bool {
 
 // missingColumn refuses a table without a column for a required field.
 func (d decoder) missingColumn(t Table, of reflect.Type, fields []field) error {
-	seen := make([]bool, len(fields))
+	seen := make([]rank, len(fields))
 	for _, c := range t.Columns {
 		name, _ := c.Name.(string)
 		if i := d.find(fields, name); i >= 0 {
-			seen[i] = true
+			seen[i] = fields[i].rankOf(name)
 		}
 	}
 	return d.missing(of, fields, seen)

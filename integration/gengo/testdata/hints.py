@@ -38,8 +38,9 @@ import scipy.sparse
 from annotated_types import Gt
 from numpy.typing import ArrayLike, NDArray
 from PIL import Image
-from pydantic import BaseModel, Field
-from snakepit import File, Input, tool
+from pydantic import AliasChoices, BaseModel, Field
+from pydantic.alias_generators import to_camel
+from snakepit import Context, File, Input, tool
 from typing_extensions import TypeAliasType, TypedDict
 
 T = TypeVar("T")
@@ -397,3 +398,68 @@ def no_rows() -> Matrix:
 @tool
 def first_pixels(v: list[Image.Image | None]) -> list[str]:
     return [f"{image.mode} {image.getpixel((0, 0))}" if image else "" for image in v]
+
+
+class Camel(BaseModel, alias_generator=to_camel):
+    pass
+
+
+class Speech(Camel):
+    turn_type: Literal["speech"]
+    speaker_name: str = "unknown"
+
+
+class Pause(Camel):
+    turn_type: Literal["pause"]
+
+
+class Room(BaseModel):
+    """One Go type serves for the argument and the result."""
+
+    floor: int = Field(0, validation_alias=AliasChoices("floor", "level", "storey"))
+
+
+@dataclass
+class Seat:
+    row_number: Annotated[int, Field(alias="row")] = 0
+
+
+@dataclass
+class Agenda:
+    first_item: str = "none"
+
+
+class Ticket(BaseModel):
+    id: int = Field(0, alias="_id")
+    external: int = Field(0, alias="id")
+
+
+class Meeting(Camel):
+    started_at: dt.datetime
+    turns: list[Annotated[Speech | Pause, Field(discriminator="turn_type")]]
+    chair_name: str | None
+    room: Room | None = None
+    votes: dict[str, list[int]] = {}
+    size: tuple[int, int] = (1, 1)
+    agenda: Agenda | None = None
+    ticket: Ticket | None = None
+
+
+@tool
+def minutes(
+    meeting: Meeting,
+    seat: Seat | None = None,
+    max_words: int = Field(9, alias="maxWords"),
+) -> str:
+    return f"{meeting.model_dump_json()} {seat} {max_words}"
+
+
+@tool
+def submit_minutes(ctx: Context, meeting: Meeting) -> str:
+    arguments = {"meeting": meeting, "seat": Seat(4), "max_words": 5}
+    return ctx.submit("minutes", arguments)
+
+
+@tool
+def any_room() -> Room:
+    return Room()

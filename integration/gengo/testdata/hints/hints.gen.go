@@ -34,6 +34,11 @@ func (c *Client) X3d(ctx context.Context, opts ...snakepit.CallOption) error {
 	return c.caller.Call(ctx, "3d", nil, nil, c.options(opts)...)
 }
 
+// AnyRoom calls the tool any_room.
+func (c *Client) AnyRoom(ctx context.Context, opts ...snakepit.CallOption) (Room, error) {
+	return snakepit.Call[Room](ctx, c.caller, "any_room", nil, c.options(opts)...)
+}
+
 // AsBox calls the tool as_box.
 func (c *Client) AsBox(ctx context.Context, args AsBoxArgs, opts ...snakepit.CallOption) (Box, error) {
 	return snakepit.Call[Box](ctx, c.caller, "as_box", args, c.options(opts)...)
@@ -544,6 +549,11 @@ func (c *Client) Grouped(ctx context.Context, opts ...snakepit.CallOption) ([]Bo
 	return snakepit.Call[[]Box](ctx, c.caller, "grouped", nil, c.options(opts)...)
 }
 
+// Minutes calls the tool minutes.
+func (c *Client) Minutes(ctx context.Context, args MinutesArgs, opts ...snakepit.CallOption) (string, error) {
+	return snakepit.Call[string](ctx, c.caller, "minutes", args, c.options(opts)...)
+}
+
 // NoRows calls the tool no_rows.
 func (c *Client) NoRows(ctx context.Context, opts ...snakepit.CallOption) ([][]float32, error) {
 	return snakepit.Call[[][]float32](ctx, c.caller, "no_rows", nil, c.options(opts)...)
@@ -557,6 +567,11 @@ func (c *Client) ReadByteTool(ctx context.Context, opts ...snakepit.CallOption) 
 // Score calls the tool score.
 func (c *Client) Score(ctx context.Context, args ScoreArgs, opts ...snakepit.CallOption) (float32, error) {
 	return snakepit.Call[float32](ctx, c.caller, "score", args, c.options(opts)...)
+}
+
+// SubmitMinutes calls the tool submit_minutes.
+func (c *Client) SubmitMinutes(ctx context.Context, args SubmitMinutesArgs, opts ...snakepit.CallOption) (string, error) {
+	return snakepit.Call[string](ctx, c.caller, "submit_minutes", args, c.options(opts)...)
 }
 
 // Unpacked calls the tool unpacked.
@@ -582,6 +597,18 @@ func (c *Client) X3d_Submit(ctx context.Context, plan snakepit.Plan, opts ...sna
 // X3d_Result waits for a job of [Client.X3d_Submit], as [snakepit.Job.Result] does.
 func (c *Client) X3d_Result(ctx context.Context, id string, opts ...snakepit.CallOption) error {
 	return c.jobResult(ctx, "3d", id, nil, opts)
+}
+
+// AnyRoom_Submit stores a job that calls the tool any_room, as [snakepit.Submit] does.
+func (c *Client) AnyRoom_Submit(ctx context.Context, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "any_room", nil, plan, c.options(opts)...)
+}
+
+// AnyRoom_Result waits for a job of [Client.AnyRoom_Submit], as [snakepit.Job.Result] does.
+func (c *Client) AnyRoom_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (Room, error) {
+	var out Room
+	err := c.jobResult(ctx, "any_room", id, &out, opts)
+	return out, err
 }
 
 // AsBox_Submit stores a job that calls the tool as_box, as [snakepit.Submit] does.
@@ -2485,6 +2512,25 @@ func (c *Client) Grouped_Result(ctx context.Context, id string, opts ...snakepit
 	return out, err
 }
 
+// Minutes_Submit stores a job that calls the tool minutes, as [snakepit.Submit] does.
+func (c *Client) Minutes_Submit(ctx context.Context, args MinutesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "minutes", args, plan, c.options(opts)...)
+}
+
+// Minutes_Result waits for a job of [Client.Minutes_Submit], as [snakepit.Job.Result] does.
+func (c *Client) Minutes_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (string, error) {
+	var out string
+	err := c.jobResult(ctx, "minutes", id, &out, opts)
+	return out, err
+}
+
+// Minutes_Args reads the arguments in the record of a job of the tool minutes.
+func (c *Client) Minutes_Args(ctx context.Context, id string) (MinutesArgs, error) {
+	var args MinutesArgs
+	err := c.jobArgs(ctx, "minutes", id, &args)
+	return args, err
+}
+
 // NoRows_Submit stores a job that calls the tool no_rows, as [snakepit.Submit] does.
 func (c *Client) NoRows_Submit(ctx context.Context, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
 	return snakepit.Submit(ctx, c.caller, "no_rows", nil, plan, c.options(opts)...)
@@ -2523,6 +2569,25 @@ func (c *Client) Score_Result(ctx context.Context, id string, opts ...snakepit.C
 func (c *Client) Score_Args(ctx context.Context, id string) (ScoreArgs, error) {
 	var args ScoreArgs
 	err := c.jobArgs(ctx, "score", id, &args)
+	return args, err
+}
+
+// SubmitMinutes_Submit stores a job that calls the tool submit_minutes, as [snakepit.Submit] does.
+func (c *Client) SubmitMinutes_Submit(ctx context.Context, args SubmitMinutesArgs, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
+	return snakepit.Submit(ctx, c.caller, "submit_minutes", args, plan, c.options(opts)...)
+}
+
+// SubmitMinutes_Result waits for a job of [Client.SubmitMinutes_Submit], as [snakepit.Job.Result] does.
+func (c *Client) SubmitMinutes_Result(ctx context.Context, id string, opts ...snakepit.CallOption) (string, error) {
+	var out string
+	err := c.jobResult(ctx, "submit_minutes", id, &out, opts)
+	return out, err
+}
+
+// SubmitMinutes_Args reads the arguments in the record of a job of the tool submit_minutes.
+func (c *Client) SubmitMinutes_Args(ctx context.Context, id string) (SubmitMinutesArgs, error) {
+	var args SubmitMinutesArgs
+	err := c.jobArgs(ctx, "submit_minutes", id, &args)
 	return args, err
 }
 
@@ -2597,6 +2662,16 @@ func (c *Client) jobResult(ctx context.Context, tool, id string, out any, opts [
 	})
 }
 
+// Room is the class Room.
+//
+// One Go type serves for the argument and the result.
+type Room struct {
+	Floor *int `json:"floor,omitzero" snakepit:"alias=level&alias=storey"`
+}
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Room) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // Box is the class Box.
 //
 // A box.
@@ -2617,8 +2692,8 @@ type Box struct {
 // MarshalJSON writes the JSON that Python has for this type.
 func (v Box) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
 
-// UnmarshalJSON reads the JSON that Python has for this type.
-func (v *Box) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Box) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // Colour is the class Colour.
 //
@@ -2659,6 +2734,9 @@ type Part struct {
 	UserID int `json:"user_id"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Part) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // Checked is the class Checked.
 type Checked struct {
 	TopK int `json:"top_k" snakepit:"alias=topK"`
@@ -2676,6 +2754,9 @@ type Stripped struct {
 	Note *string `json:"note,omitzero"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Stripped) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EndlessIntTuple is a tuple[Endless, int].
 type EndlessIntTuple struct {
 	V0 Endless `snakepit:"item"`
@@ -2685,13 +2766,16 @@ type EndlessIntTuple struct {
 // MarshalJSON writes the JSON that Python has for this type.
 func (v EndlessIntTuple) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
 
-// UnmarshalJSON reads the JSON that Python has for this type.
-func (v *EndlessIntTuple) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EndlessIntTuple) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // Endless is the class Endless.
 type Endless struct {
 	Again *EndlessIntTuple `json:"again" snakepit:"required"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Endless) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // Right is the class Right.
 type Right int
@@ -2729,18 +2813,30 @@ type Cat struct {
 // MarshalJSON writes the JSON that Python has for this type.
 func (v Cat) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
 
-// UnmarshalJSON reads the JSON that Python has for this type.
-func (v *Cat) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Cat) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // Owner is the class Owner.
 type Owner struct {
 	Cats []Cat `json:"cats"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v Owner) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Owner) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // PagePart is the class Page Part.
 type PagePart struct {
 	Items []Part `json:"items"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v PagePart) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *PagePart) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // Scaled is the class Scaled.
 type Scaled struct {
@@ -2774,8 +2870,8 @@ type StrIntTuple struct {
 // MarshalJSON writes the JSON that Python has for this type.
 func (v StrIntTuple) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
 
-// UnmarshalJSON reads the JSON that Python has for this type.
-func (v *StrIntTuple) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *StrIntTuple) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // Point is the class Point.
 type Point struct {
@@ -2786,8 +2882,8 @@ type Point struct {
 // MarshalJSON writes the JSON that Python has for this type.
 func (v Point) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
 
-// UnmarshalJSON reads the JSON that Python has for this type.
-func (v *Point) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Point) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // DogKind is named after the place where the tools use it.
 type DogKind string
@@ -2816,8 +2912,8 @@ type Dog struct {
 // MarshalJSON writes the JSON that Python has for this type.
 func (v Dog) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
 
-// UnmarshalJSON reads the JSON that Python has for this type.
-func (v *Dog) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Dog) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // CatOrDog is a union: exactly one of its fields is set.
 type CatOrDog struct {
@@ -2828,8 +2924,8 @@ type CatOrDog struct {
 // MarshalJSON writes the JSON that Python has for this type.
 func (v CatOrDog) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
 
-// UnmarshalJSON reads the JSON that Python has for this type.
-func (v *CatOrDog) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *CatOrDog) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // Record is the class Record.
 type Record struct {
@@ -2851,8 +2947,8 @@ type Record struct {
 // MarshalJSON writes the JSON that Python has for this type.
 func (v Record) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
 
-// UnmarshalJSON reads the JSON that Python has for this type.
-func (v *Record) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Record) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // Client2X1st is named after the place where the tools use it.
 type Client2X1st string
@@ -2891,8 +2987,8 @@ type Client2 struct {
 // MarshalJSON writes the JSON that Python has for this type.
 func (v Client2) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
 
-// UnmarshalJSON reads the JSON that Python has for this type.
-func (v *Client2) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Client2) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // StrFloatTuple is a tuple[str, float].
 type StrFloatTuple struct {
@@ -2903,8 +2999,8 @@ type StrFloatTuple struct {
 // MarshalJSON writes the JSON that Python has for this type.
 func (v StrFloatTuple) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
 
-// UnmarshalJSON reads the JSON that Python has for this type.
-func (v *StrFloatTuple) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *StrFloatTuple) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // SparseMatrix is the class SparseMatrix.
 //
@@ -2914,6 +3010,12 @@ type SparseMatrix struct {
 	Coords [][]int      `json:"coords"`
 	Data   values.Array `json:"data"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v SparseMatrix) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *SparseMatrix) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EventType is named after the place where the tools use it.
 type EventType string
@@ -2942,14 +3044,20 @@ type Event struct {
 // MarshalJSON writes the JSON that Python has for this type.
 func (v Event) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
 
-// UnmarshalJSON reads the JSON that Python has for this type.
-func (v *Event) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Event) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // Tree is the class Tree.
 type Tree struct {
 	Children []Tree `json:"children"`
 	Twin     *Tree  `json:"twin,omitzero"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v Tree) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Tree) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // OptionsMode is named after the place where the tools use it.
 type OptionsMode string
@@ -2974,25 +3082,37 @@ type Options struct {
 	Mode *OptionsMode `json:"mode,omitzero"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Options) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // AsBoxArgs has the arguments of [Client.AsBox].
 type AsBoxArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *AsBoxArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // AsBoxesArgs has the arguments of [Client.AsBoxes].
 type AsBoxesArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *AsBoxesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // AsColoursArgs has the arguments of [Client.AsColours].
 type AsColoursArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *AsColoursArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // DefaultsArgs has the arguments of [Client.Defaults].
 type DefaultsArgs struct {
 	Top *int  `json:"top,omitzero"`
-	On  *bool `json:"isOn,omitzero"`
+	On  *bool `json:"isOn,omitzero" snakepit:"alias=on"`
 	// nil stands for the default, and new(*int) for None.
 	Limit **int     `json:"limit,omitzero"`
 	Stop  *[]string `json:"stop,omitzero"`
@@ -3003,8 +3123,8 @@ type DefaultsArgs struct {
 // MarshalJSON writes the JSON that Python has for this type.
 func (v DefaultsArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
 
-// UnmarshalJSON reads the JSON that Python has for this type.
-func (v *DefaultsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *DefaultsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoAddressArgs has the arguments of [Client.EchoAddress].
 type EchoAddressArgs struct {
@@ -3012,33 +3132,54 @@ type EchoAddressArgs struct {
 	V string `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoAddressArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoAliasArgs has the arguments of [Client.EchoAlias].
 type EchoAliasArgs struct {
 	V []any `json:"v"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoAliasArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoAliasArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // UserInput is the class User.
 type UserInput struct {
-	FullName string      `json:"fullName"`
+	FullName string      `json:"fullName" snakepit:"alias=full_name"`
 	Password string      `json:"password"`
 	Born     values.Date `json:"born"`
 	Joined   values.Date `json:"joined"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *UserInput) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoAliasesArgs has the arguments of [Client.EchoAliases].
 type EchoAliasesArgs struct {
 	V UserInput `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoAliasesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoAnyArgs has the arguments of [Client.EchoAny].
 type EchoAnyArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoAnyArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoArrayArgs has the arguments of [Client.EchoArray].
 type EchoArrayArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoArrayArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoArrayLikeArgs has the arguments of [Client.EchoArrayLike].
 type EchoArrayLikeArgs struct {
@@ -3046,10 +3187,16 @@ type EchoArrayLikeArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoArrayLikeArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoAttrsArgs has the arguments of [Client.EchoAttrs].
 type EchoAttrsArgs struct {
 	V Part `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoAttrsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoBaseArgs has the arguments of [Client.EchoBase].
 type EchoBaseArgs struct {
@@ -3057,10 +3204,16 @@ type EchoBaseArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoBaseArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoBoolArgs has the arguments of [Client.EchoBool].
 type EchoBoolArgs struct {
 	V bool `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoBoolArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoBoolsArgs has the arguments of [Client.EchoBools].
 type EchoBoolsArgs struct {
@@ -3068,10 +3221,19 @@ type EchoBoolsArgs struct {
 	V []bool `json:"v" snakepit:"array"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoBoolsArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoBoolsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoBoundedArgs has the arguments of [Client.EchoBounded].
 type EchoBoundedArgs struct {
 	V int `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoBoundedArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoByteStringsArgs has the arguments of [Client.EchoByteStrings].
 type EchoByteStringsArgs struct {
@@ -3079,30 +3241,60 @@ type EchoByteStringsArgs struct {
 	V [][]byte `json:"v"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoByteStringsArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoByteStringsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoBytearrayArgs has the arguments of [Client.EchoBytearray].
 type EchoBytearrayArgs struct {
 	V []byte `json:"v"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoBytearrayArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoBytearrayArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoBytesArgs has the arguments of [Client.EchoBytes].
 type EchoBytesArgs struct {
 	V []byte `json:"v"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoBytesArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoBytesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoBytesKeysArgs has the arguments of [Client.EchoBytesKeys].
 type EchoBytesKeysArgs struct {
 	V values.Map `json:"v"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoBytesKeysArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoBytesKeysArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // CheckedInput is the class Checked.
 type CheckedInput struct {
-	TopK int `json:"topK"`
+	TopK int `json:"topK" snakepit:"alias=top_k"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *CheckedInput) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoCheckedArgs has the arguments of [Client.EchoChecked].
 type EchoCheckedArgs struct {
 	V CheckedInput `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoCheckedArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoComplexArgs has the arguments of [Client.EchoComplex].
 type EchoComplexArgs struct {
@@ -3112,88 +3304,151 @@ type EchoComplexArgs struct {
 // MarshalJSON writes the JSON that Python has for this type.
 func (v EchoComplexArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
 
-// UnmarshalJSON reads the JSON that Python has for this type.
-func (v *EchoComplexArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoComplexArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoConfiguredArgs has the arguments of [Client.EchoConfigured].
 type EchoConfiguredArgs struct {
 	V Stripped `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoConfiguredArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoCounterArgs has the arguments of [Client.EchoCounter].
 type EchoCounterArgs struct {
 	V map[string]int `json:"v"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoCounterArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoCounterArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoDataclassArgs has the arguments of [Client.EchoDataclass].
 type EchoDataclassArgs struct {
 	V Box `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoDataclassArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoDateArgs has the arguments of [Client.EchoDate].
 type EchoDateArgs struct {
 	V values.Date `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoDateArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoDatetimeArgs has the arguments of [Client.EchoDatetime].
 type EchoDatetimeArgs struct {
 	V time.Time `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoDatetimeArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoDecimalArgs has the arguments of [Client.EchoDecimal].
 type EchoDecimalArgs struct {
 	V values.Decimal `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoDecimalArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoDefaultdictArgs has the arguments of [Client.EchoDefaultdict].
 type EchoDefaultdictArgs struct {
 	V map[string]int `json:"v"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoDefaultdictArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoDefaultdictArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoDequeArgs has the arguments of [Client.EchoDeque].
 type EchoDequeArgs struct {
 	V []int `json:"v"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoDequeArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoDequeArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoDictArgs has the arguments of [Client.EchoDict].
 type EchoDictArgs struct {
 	V map[string]any `json:"v"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoDictArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoDictArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoEndlessArgs has the arguments of [Client.EchoEndless].
 type EchoEndlessArgs struct {
 	V *Endless `json:"v" snakepit:"required"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoEndlessArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoEnumArgs has the arguments of [Client.EchoEnum].
 type EchoEnumArgs struct {
 	V Colour `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoEnumArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoEnumKeysArgs has the arguments of [Client.EchoEnumKeys].
 type EchoEnumKeysArgs struct {
 	V map[Colour]int `json:"v"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoEnumKeysArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoEnumKeysArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoFileArgs has the arguments of [Client.EchoFile].
 type EchoFileArgs struct {
 	V values.File `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoFileArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoFlagArgs has the arguments of [Client.EchoFlag].
 type EchoFlagArgs struct {
 	V Right `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoFlagArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoFloatArgs has the arguments of [Client.EchoFloat].
 type EchoFloatArgs struct {
 	V float64 `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoFloatArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoForwardArgs has the arguments of [Client.EchoForward].
 type EchoForwardArgs struct {
 	V Owner `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoForwardArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoFractionArgs has the arguments of [Client.EchoFraction].
 type EchoFractionArgs struct {
@@ -3201,15 +3456,27 @@ type EchoFractionArgs struct {
 	V string `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoFractionArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoFrozensetArgs has the arguments of [Client.EchoFrozenset].
 type EchoFrozensetArgs struct {
 	V []string `json:"v"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoFrozensetArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoFrozensetArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoGenericArgs has the arguments of [Client.EchoGeneric].
 type EchoGenericArgs struct {
 	V PagePart `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoGenericArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoHalvesArgs has the arguments of [Client.EchoHalves].
 type EchoHalvesArgs struct {
@@ -3217,36 +3484,63 @@ type EchoHalvesArgs struct {
 	V []float32 `json:"v" snakepit:"array"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoHalvesArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoHalvesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoImageArgs has the arguments of [Client.EchoImage].
 type EchoImageArgs struct {
 	// PIL.Image.Image
 	V any `json:"v" snakepit:"image&required"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoImageArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // ScaledInput is the class Scaled.
 type ScaledInput struct {
 	Factor int `json:"factor"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *ScaledInput) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoInitVarArgs has the arguments of [Client.EchoInitVar].
 type EchoInitVarArgs struct {
 	V ScaledInput `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoInitVarArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoIntArgs has the arguments of [Client.EchoInt].
 type EchoIntArgs struct {
 	V int `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoIntArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoInt32Args has the arguments of [Client.EchoInt32].
 type EchoInt32Args struct {
 	V int32 `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoInt32Args) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoIntKeysArgs has the arguments of [Client.EchoIntKeys].
 type EchoIntKeysArgs struct {
 	V map[int]string `json:"v"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoIntKeysArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoIntKeysArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoIntsArgs has the arguments of [Client.EchoInts].
 type EchoIntsArgs struct {
@@ -3254,15 +3548,33 @@ type EchoIntsArgs struct {
 	V []int64 `json:"v" snakepit:"array"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoIntsArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoIntsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoIterableArgs has the arguments of [Client.EchoIterable].
 type EchoIterableArgs struct {
 	V []int `json:"v"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoIterableArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoIterableArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoListArgs has the arguments of [Client.EchoList].
 type EchoListArgs struct {
 	V []string `json:"v"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoListArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoListArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoLiteralV is named after the place where the tools use it.
 type EchoLiteralV int
@@ -3287,10 +3599,19 @@ type EchoLiteralArgs struct {
 	V *EchoLiteralV `json:"v" snakepit:"required"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoLiteralArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoMappingArgs has the arguments of [Client.EchoMapping].
 type EchoMappingArgs struct {
 	V map[string]int `json:"v"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoMappingArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoMappingArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoMatrixArgs has the arguments of [Client.EchoMatrix].
 type EchoMatrixArgs struct {
@@ -3298,30 +3619,54 @@ type EchoMatrixArgs struct {
 	V [][]float32 `json:"v" snakepit:"array"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoMatrixArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoMatrixArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoMemoryFileArgs has the arguments of [Client.EchoMemoryFile].
 type EchoMemoryFileArgs struct {
 	V []byte `json:"v"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoMemoryFileArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoMemoryFileArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoMemoryviewArgs has the arguments of [Client.EchoMemoryview].
 type EchoMemoryviewArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoMemoryviewArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoModelArgs has the arguments of [Client.EchoModel].
 type EchoModelArgs struct {
 	V Record `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoModelArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoNamedTupleArgs has the arguments of [Client.EchoNamedTuple].
 type EchoNamedTupleArgs struct {
 	V Point `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoNamedTupleArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoNamesArgs has the arguments of [Client.EchoNames].
 type EchoNamesArgs struct {
 	V Client2 `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoNamesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoNdarrayArgs has the arguments of [Client.EchoNdarray].
 type EchoNdarrayArgs struct {
@@ -3329,25 +3674,43 @@ type EchoNdarrayArgs struct {
 	V values.Array `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoNdarrayArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoNewTypeArgs has the arguments of [Client.EchoNewType].
 type EchoNewTypeArgs struct {
 	V int `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoNewTypeArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoNoneArgs has the arguments of [Client.EchoNone].
 type EchoNoneArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoNoneArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoOptionalArgs has the arguments of [Client.EchoOptional].
 type EchoOptionalArgs struct {
 	V *[]int `json:"v" snakepit:"required"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoOptionalArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoOptionalArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoPairArgs has the arguments of [Client.EchoPair].
 type EchoPairArgs struct {
 	V [2]int `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoPairArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoPandasArgs has the arguments of [Client.EchoPandas].
 type EchoPandasArgs struct {
@@ -3355,11 +3718,17 @@ type EchoPandasArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoPandasArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoPathArgs has the arguments of [Client.EchoPath].
 type EchoPathArgs struct {
 	// pathlib.Path
 	V string `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoPathArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoPatternArgs has the arguments of [Client.EchoPattern].
 type EchoPatternArgs struct {
@@ -3367,11 +3736,20 @@ type EchoPatternArgs struct {
 	V string `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoPatternArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoPixelsArgs has the arguments of [Client.EchoPixels].
 type EchoPixelsArgs struct {
 	// numpy.ndarray of uint8
 	V [][][]uint8 `json:"v" snakepit:"array"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoPixelsArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoPixelsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoPolarsArgs has the arguments of [Client.EchoPolars].
 type EchoPolarsArgs struct {
@@ -3379,10 +3757,18 @@ type EchoPolarsArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoPolarsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoPolarsSeriesArgs has the arguments of [Client.EchoPolarsSeries].
 type EchoPolarsSeriesArgs struct {
 	// polars.Series: values ([1, 2]), or labels ({"a": 1})
 	V any `json:"v" snakepit:"required"`
+}
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoPolarsSeriesArgs) UnmarshalJSON(text []byte) error {
+	return values.UnmarshalInput(text, v)
 }
 
 // EchoProtocolArgs has the arguments of [Client.EchoProtocol].
@@ -3391,25 +3777,52 @@ type EchoProtocolArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoProtocolArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoRangeArgs has the arguments of [Client.EchoRange].
 type EchoRangeArgs struct {
 	V []int `json:"v"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoRangeArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoRangeArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoRootArgs has the arguments of [Client.EchoRoot].
 type EchoRootArgs struct {
 	V []int `json:"v"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoRootArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoRootArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoScoresArgs has the arguments of [Client.EchoScores].
 type EchoScoresArgs struct {
 	V []StrFloatTuple `json:"v"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoScoresArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoScoresArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoSequenceArgs has the arguments of [Client.EchoSequence].
 type EchoSequenceArgs struct {
 	V []int `json:"v"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoSequenceArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoSequenceArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoSeriesArgs has the arguments of [Client.EchoSeries].
 type EchoSeriesArgs struct {
@@ -3417,15 +3830,30 @@ type EchoSeriesArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoSeriesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoSetArgs has the arguments of [Client.EchoSet].
 type EchoSetArgs struct {
 	V []int `json:"v"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoSetArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoSetArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoSmallArgs has the arguments of [Client.EchoSmall].
 type EchoSmallArgs struct {
 	V []uint16 `json:"v"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoSmallArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoSmallArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoSparseArgs has the arguments of [Client.EchoSparse].
 type EchoSparseArgs struct {
@@ -3433,20 +3861,32 @@ type EchoSparseArgs struct {
 	V SparseMatrix `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoSparseArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoStrArgs has the arguments of [Client.EchoStr].
 type EchoStrArgs struct {
 	V string `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoStrArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoStrictArgs has the arguments of [Client.EchoStrict].
 type EchoStrictArgs struct {
 	V int `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoStrictArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoStructArgs has the arguments of [Client.EchoStruct].
 type EchoStructArgs struct {
 	V Event `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoStructArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoSubclassArgs has the arguments of [Client.EchoSubclass].
 type EchoSubclassArgs struct {
@@ -3454,10 +3894,22 @@ type EchoSubclassArgs struct {
 	V []string `json:"v"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoSubclassArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoSubclassArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoTaggedArgs has the arguments of [Client.EchoTagged].
 type EchoTaggedArgs struct {
 	V []CatOrDog `json:"v"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoTaggedArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoTaggedArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoTextsArgs has the arguments of [Client.EchoTexts].
 type EchoTextsArgs struct {
@@ -3465,10 +3917,19 @@ type EchoTextsArgs struct {
 	V []string `json:"v" snakepit:"array"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoTextsArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoTextsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoTimeArgs has the arguments of [Client.EchoTime].
 type EchoTimeArgs struct {
 	V values.Clock `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoTimeArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoTimedeltaArgs has the arguments of [Client.EchoTimedelta].
 type EchoTimedeltaArgs struct {
@@ -3479,8 +3940,8 @@ type EchoTimedeltaArgs struct {
 // MarshalJSON writes the JSON that Python has for this type.
 func (v EchoTimedeltaArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
 
-// UnmarshalJSON reads the JSON that Python has for this type.
-func (v *EchoTimedeltaArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalStruct(text, v) }
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoTimedeltaArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoTimesArgs has the arguments of [Client.EchoTimes].
 type EchoTimesArgs struct {
@@ -3488,30 +3949,57 @@ type EchoTimesArgs struct {
 	V []time.Time `json:"v" snakepit:"array"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoTimesArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoTimesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoTreeArgs has the arguments of [Client.EchoTree].
 type EchoTreeArgs struct {
 	V Tree `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoTreeArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoTupleArgs has the arguments of [Client.EchoTuple].
 type EchoTupleArgs struct {
 	V []int `json:"v"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoTupleArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoTupleArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoTupleKeysArgs has the arguments of [Client.EchoTupleKeys].
 type EchoTupleKeysArgs struct {
 	V map[StrIntTuple]bool `json:"v"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoTupleKeysArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoTupleKeysArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoTypeVarArgs has the arguments of [Client.EchoTypeVar].
 type EchoTypeVarArgs struct {
 	V string `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoTypeVarArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoTypedDictArgs has the arguments of [Client.EchoTypedDict].
 type EchoTypedDictArgs struct {
 	V Options `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoTypedDictArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoUnionArgs has the arguments of [Client.EchoUnion].
 type EchoUnionArgs struct {
@@ -3519,15 +4007,24 @@ type EchoUnionArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoUnionArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoUUIDArgs has the arguments of [Client.EchoUUID].
 type EchoUUIDArgs struct {
 	V values.UUID `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoUUIDArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoValidatedArgs has the arguments of [Client.EchoValidated].
 type EchoValidatedArgs struct {
 	V string `json:"v"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoValidatedArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoVectorArgs has the arguments of [Client.EchoVector].
 type EchoVectorArgs struct {
@@ -3535,21 +4032,39 @@ type EchoVectorArgs struct {
 	V []float32 `json:"v" snakepit:"array"`
 }
 
+// MarshalJSON writes the JSON that Python has for this type.
+func (v EchoVectorArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoVectorArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EchoZoneArgs has the arguments of [Client.EchoZone].
 type EchoZoneArgs struct {
 	// zoneinfo.ZoneInfo
 	V string `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EchoZoneArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // EmbedArgs has the arguments of [Client.Embed].
 type EmbedArgs struct {
 	Text string `json:"text"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *EmbedArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // FirstPixelsArgs has the arguments of [Client.FirstPixels].
 type FirstPixelsArgs struct {
 	V []any `json:"v" snakepit:"image"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v FirstPixelsArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *FirstPixelsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // FromTextArgs has the arguments of [Client.FromText].
 type FromTextArgs struct {
@@ -3557,10 +4072,148 @@ type FromTextArgs struct {
 	V string `json:"v"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *FromTextArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
+// SpeechTurnType is named after the place where the tools use it.
+type SpeechTurnType string
+
+// The values of [SpeechTurnType].
+const (
+	SpeechTurnTypeSpeech SpeechTurnType = "speech"
+)
+
+// IsMember reports whether v is one of the constants.
+func (v SpeechTurnType) IsMember() bool {
+	switch v {
+	case "speech":
+		return true
+	}
+	return false
+}
+
+// Speech is the class Speech.
+type Speech struct {
+	// It needn't be set.
+	TurnType    SpeechTurnType `json:"turnType" snakepit:"alias=turn_type&const=speech"`
+	SpeakerName *string        `json:"speakerName,omitzero" snakepit:"alias=speaker_name"`
+}
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v Speech) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Speech) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
+// PauseTurnType is named after the place where the tools use it.
+type PauseTurnType string
+
+// The values of [PauseTurnType].
+const (
+	PauseTurnTypePause PauseTurnType = "pause"
+)
+
+// IsMember reports whether v is one of the constants.
+func (v PauseTurnType) IsMember() bool {
+	switch v {
+	case "pause":
+		return true
+	}
+	return false
+}
+
+// Pause is the class Pause.
+type Pause struct {
+	// It needn't be set.
+	TurnType PauseTurnType `json:"turnType" snakepit:"alias=turn_type&const=pause"`
+}
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v Pause) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Pause) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
+// SpeechOrPause is a union: exactly one of its fields is set.
+type SpeechOrPause struct {
+	Speech *Speech `json:",omitzero" snakepit:"option"`
+	Pause  *Pause  `json:",omitzero" snakepit:"option"`
+}
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v SpeechOrPause) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *SpeechOrPause) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
+// Agenda is the class Agenda.
+type Agenda struct {
+	FirstItem *string `json:"first_item,omitzero" snakepit:"alias=firstItem"`
+}
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Agenda) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
+// Ticket is the class Ticket.
+type Ticket struct {
+	ID       *int `json:"_id,omitzero" snakepit:"name=id"`
+	External *int `json:"id,omitzero" snakepit:"alias=external&name=external"`
+}
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Ticket) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
+// Meeting is the class Meeting.
+type Meeting struct {
+	StartedAt time.Time        `json:"startedAt" snakepit:"alias=started_at"`
+	Turns     []SpeechOrPause  `json:"turns"`
+	ChairName *string          `json:"chairName" snakepit:"alias=chair_name&required"`
+	Room      *Room            `json:"room,omitzero"`
+	Votes     map[string][]int `json:"votes,omitzero"`
+	Size      *[2]int          `json:"size,omitzero"`
+	Agenda    *Agenda          `json:"agenda,omitzero"`
+	Ticket    *Ticket          `json:"ticket,omitzero"`
+}
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v Meeting) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Meeting) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
+// Seat is the class Seat.
+type Seat struct {
+	RowNumber *int `json:"row_number,omitzero" snakepit:"alias=row"`
+}
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *Seat) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
+// MinutesArgs has the arguments of [Client.Minutes].
+type MinutesArgs struct {
+	Meeting  Meeting `json:"meeting"`
+	Seat     *Seat   `json:"seat,omitzero"`
+	MaxWords *int    `json:"maxWords,omitzero" snakepit:"alias=max_words"`
+}
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *MinutesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // ScoreArgs has the arguments of [Client.Score].
 type ScoreArgs struct {
 	Text string `json:"text"`
 }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *ScoreArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
+// SubmitMinutesArgs has the arguments of [Client.SubmitMinutes].
+type SubmitMinutesArgs struct {
+	Meeting Meeting `json:"meeting"`
+}
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *SubmitMinutesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // UnpackedMode is named after the place where the tools use it.
 type UnpackedMode string
@@ -3585,10 +4238,19 @@ type UnpackedArgs struct {
 	Mode *UnpackedMode `json:"mode,omitzero"`
 }
 
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *UnpackedArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
+
 // ZerosArgs has the arguments of [Client.Zeros].
 type ZerosArgs struct {
 	Shape []int `json:"shape"`
 }
+
+// MarshalJSON writes the JSON that Python has for this type.
+func (v ZerosArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
+
+// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
+func (v *ZerosArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 func (c *Client) options(opts []snakepit.CallOption, more ...snakepit.CallOption) []snakepit.CallOption {
 	return slices.Concat(c.opts, opts, more)
@@ -3597,6 +4259,7 @@ func (c *Client) options(opts []snakepit.CallOption, more ...snakepit.CallOption
 func (c *Client) generatedFrom() []snakepit.Tool {
 	return []snakepit.Tool{
 		{Name: "3d", Types: `{"args":{"kind":"struct"},"result":{"kind":"none"}}`},
+		{Name: "any_room", Types: `{"args":{"kind":"struct"},"result":{"kind":"ref"},"structs":[{"kind":"struct","fields":[{"key":"floor","type":{"kind":"int"},"default":"other"}]}]}`},
 		{Name: "as_box", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"any"}}]},"result":{"kind":"ref"},"structs":[{"kind":"struct","fields":[{"key":"width","type":{"kind":"int"}},{"key":"owner","type":{"kind":"union","of":[{"kind":"str"},{"kind":"none"}]}},{"key":"height","type":{"kind":"int"},"default":"other"},{"key":"limit","type":{"kind":"union","of":[{"kind":"int"},{"kind":"none"}]},"default":"other"},{"key":"tags","type":{"kind":"list","of":[{"kind":"str"}]},"default":"empty"}]}]}`},
 		{Name: "as_boxes", Stream: true, Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"any"}}]},"result":{"kind":"ref"},"structs":[{"kind":"struct","fields":[{"key":"width","type":{"kind":"int"}},{"key":"owner","type":{"kind":"union","of":[{"kind":"str"},{"kind":"none"}]}},{"key":"height","type":{"kind":"int"},"default":"other"},{"key":"limit","type":{"kind":"union","of":[{"kind":"int"},{"kind":"none"}]},"default":"other"},{"key":"tags","type":{"kind":"list","of":[{"kind":"str"}]},"default":"empty"}]}]}`},
 		{Name: "as_colours", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"any"}}]},"result":{"kind":"list","of":[{"kind":"map","of":[{"kind":"str"},{"kind":"enum","of":[{"kind":"str"}],"members":[{"name":"DARK_RED","value":"dark red"},{"name":"GREEN","value":"green"}]}]}]}}`},
@@ -3698,9 +4361,11 @@ func (c *Client) generatedFrom() []snakepit.Tool {
 		{Name: "first_pixels", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"list","of":[{"kind":"union","of":[{"kind":"image"},{"kind":"none"}]}]}}]},"result":{"kind":"list","of":[{"kind":"str"}]}}`},
 		{Name: "from_text", Types: `{"args":{"kind":"struct","fields":[{"key":"v","type":{"kind":"str"}}]},"result":{"kind":"str"}}`},
 		{Name: "grouped", Types: `{"args":{"kind":"struct"},"result":{"kind":"list","of":[{"kind":"ref"}]},"structs":[{"kind":"struct","fields":[{"key":"width","type":{"kind":"int"}},{"key":"owner","type":{"kind":"union","of":[{"kind":"str"},{"kind":"none"}]}},{"key":"height","type":{"kind":"int"},"default":"other"},{"key":"limit","type":{"kind":"union","of":[{"kind":"int"},{"kind":"none"}]},"default":"other"},{"key":"tags","type":{"kind":"list","of":[{"kind":"str"}]},"default":"empty"}]}]}`},
+		{Name: "minutes", Types: `{"args":{"kind":"struct","fields":[{"key":"meeting","type":{"kind":"ref"}},{"key":"seat","type":{"kind":"union","of":[{"kind":"ref","ref":6},{"kind":"none"}]},"default":"none"},{"key":"maxWords","type":{"kind":"int"},"default":"other"}]},"result":{"kind":"str"},"structs":[{"kind":"struct","fields":[{"key":"startedAt","type":{"kind":"datetime"}},{"key":"turns","type":{"kind":"list","of":[{"kind":"union","of":[{"kind":"ref","ref":1},{"kind":"ref","ref":2}]}]}},{"key":"chairName","type":{"kind":"union","of":[{"kind":"str"},{"kind":"none"}]}},{"key":"room","type":{"kind":"union","of":[{"kind":"ref","ref":3},{"kind":"none"}]},"default":"none"},{"key":"votes","type":{"kind":"map","of":[{"kind":"str"},{"kind":"list","of":[{"kind":"int"}]}]},"default":"empty"},{"key":"size","type":{"kind":"tuple","of":[{"kind":"int"},{"kind":"int"}]},"default":"other"},{"key":"agenda","type":{"kind":"union","of":[{"kind":"ref","ref":4},{"kind":"none"}]},"default":"none"},{"key":"ticket","type":{"kind":"union","of":[{"kind":"ref","ref":5},{"kind":"none"}]},"default":"none"}]},{"kind":"struct","fields":[{"key":"turnType","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"speech"}]}},{"key":"speakerName","type":{"kind":"str"},"default":"other"}]},{"kind":"struct","fields":[{"key":"turnType","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"pause"}]}}]},{"kind":"struct","fields":[{"key":"floor","type":{"kind":"int"},"default":"other"}]},{"kind":"struct","fields":[{"key":"first_item","type":{"kind":"str"},"default":"other"}]},{"kind":"struct","fields":[{"key":"_id","type":{"kind":"int"},"default":"other"},{"key":"id","type":{"kind":"int"},"default":"other"}]},{"kind":"struct","fields":[{"key":"row_number","type":{"kind":"int"},"default":"other"}]}]}`},
 		{Name: "no_rows", Types: `{"args":{"kind":"struct"},"result":{"kind":"array","of":[{"kind":"float32"}],"rank":2}}`},
 		{Name: "read_byte", Types: `{"args":{"kind":"struct"},"result":{"kind":"none"}}`},
 		{Name: "score", Types: `{"args":{"kind":"struct","fields":[{"key":"text","type":{"kind":"str"}}]},"result":{"kind":"float32"}}`},
+		{Name: "submit_minutes", Types: `{"args":{"kind":"struct","fields":[{"key":"meeting","type":{"kind":"ref"}}]},"result":{"kind":"str"},"structs":[{"kind":"struct","fields":[{"key":"startedAt","type":{"kind":"datetime"}},{"key":"turns","type":{"kind":"list","of":[{"kind":"union","of":[{"kind":"ref","ref":1},{"kind":"ref","ref":2}]}]}},{"key":"chairName","type":{"kind":"union","of":[{"kind":"str"},{"kind":"none"}]}},{"key":"room","type":{"kind":"union","of":[{"kind":"ref","ref":3},{"kind":"none"}]},"default":"none"},{"key":"votes","type":{"kind":"map","of":[{"kind":"str"},{"kind":"list","of":[{"kind":"int"}]}]},"default":"empty"},{"key":"size","type":{"kind":"tuple","of":[{"kind":"int"},{"kind":"int"}]},"default":"other"},{"key":"agenda","type":{"kind":"union","of":[{"kind":"ref","ref":4},{"kind":"none"}]},"default":"none"},{"key":"ticket","type":{"kind":"union","of":[{"kind":"ref","ref":5},{"kind":"none"}]},"default":"none"}]},{"kind":"struct","fields":[{"key":"turnType","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"speech"}]}},{"key":"speakerName","type":{"kind":"str"},"default":"other"}]},{"kind":"struct","fields":[{"key":"turnType","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"pause"}]}}]},{"kind":"struct","fields":[{"key":"floor","type":{"kind":"int"},"default":"other"}]},{"kind":"struct","fields":[{"key":"first_item","type":{"kind":"str"},"default":"other"}]},{"kind":"struct","fields":[{"key":"_id","type":{"kind":"int"},"default":"other"},{"key":"id","type":{"kind":"int"},"default":"other"}]}]}`},
 		{Name: "unpacked", Types: `{"args":{"kind":"struct","fields":[{"key":"top","type":{"kind":"int"}},{"key":"mode","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"fast"}]},"default":"absent"}]},"result":{"kind":"ref"},"structs":[{"kind":"struct","fields":[{"key":"top","type":{"kind":"int"}},{"key":"mode","type":{"kind":"enum","of":[{"kind":"str"}],"members":[{"value":"fast"}]},"default":"absent"}]}]}`},
 		{Name: "widths", Stream: true, Types: `{"args":{"kind":"struct"},"input":{"kind":"ref","closed":true},"result":{"kind":"int"},"structs":[{"kind":"struct","fields":[{"key":"width","type":{"kind":"int"}},{"key":"owner","type":{"kind":"union","of":[{"kind":"str"},{"kind":"none"}]}},{"key":"height","type":{"kind":"int"},"default":"other"},{"key":"limit","type":{"kind":"union","of":[{"kind":"int"},{"kind":"none"}]},"default":"other"},{"key":"tags","type":{"kind":"list","of":[{"kind":"str"}]},"default":"empty"}]}]}`},
 		{Name: "zeros", Types: `{"args":{"kind":"struct","fields":[{"key":"shape","type":{"kind":"list","of":[{"kind":"int"}]}}]},"result":{"kind":"array","of":[{"kind":"float32"}]}}`},

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from snakepit._tools.hints.records import Record
+    from snakepit._tools.wiretypes.inherited import InheritedAliases
 
 _CONTAINERS: Final = (list, dict, set, frozenset, tuple)
 
@@ -34,6 +35,8 @@ class Member(msgspec.Struct, frozen=True):
     doc: str = ""
     alias: str = ""
     """The other key that a dict in a result may have for it."""
+    synonyms: tuple[str, ...] = ()
+    """The keys that the worker reads for it in an argument, the preferred one first."""
 
 
 def default_of(value: object, factory: object = None) -> str:
@@ -46,7 +49,7 @@ def default_of(value: object, factory: object = None) -> str:
     return "absent" if value is MISSING or value is msgspec.UNSET else "other"
 
 
-def of_record(node: Record, *, output: bool) -> Iterator[Member]:
+def of_record(node: Record, inherited: InheritedAliases, *, output: bool) -> Iterator[Member]:
     """Lists the fields of a class that pydantic doesn't check."""
     config = getattr(node.kind, "__struct_config__", None)
     if config and config.tag_field:
@@ -54,7 +57,8 @@ def of_record(node: Record, *, output: bool) -> Iterator[Member]:
     factories = _factories_of(node.kind)
     for f in node.fields:
         default = "" if f.required else default_of(f.default, factories.get(f.name))
-        yield Member(f.name, f.key, f.node, default)
+        synonyms = () if output else (*f.aliases, *inherited.of(node.kind, f.name))
+        yield Member(f.name, f.key, f.node, default, synonyms=synonyms)
     for name in sorted(getattr(node, "excluded", ())) if output else ():
         yield Member(name, name, Anything(), "absent")  # only a declared result lacks it
 
@@ -73,9 +77,10 @@ def _factories_of(kind: Any) -> dict[str, object]:
 def of_model_argument(node: Validated) -> Iterator[Member]:
     """Lists the fields that pydantic reads."""
     for name, info, hint in _declarations(node, Reader()):
-        key = next((path[0] for path in paths_of(info) if len(path) == 1), name)
+        keys = (*(path[0] for path in paths_of(info) if len(path) == 1), name)
         read = Reader().read(str) if is_json_text(info.metadata) else hint
-        yield Member(name, key, read, _default_in(node, name, info), info.description or "")
+        default = _default_in(node, name, info)
+        yield Member(name, keys[0], read, default, info.description or "", synonyms=keys)
 
 
 def is_json_text(metadata: Any) -> bool:

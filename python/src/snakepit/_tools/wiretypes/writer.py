@@ -15,6 +15,7 @@ from snakepit._tools.hints.records import Record, own_docstring
 from snakepit._tools.hints.unions import OneOf
 from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.wiretypes import members
+from snakepit._tools.wiretypes.inherited import InheritedAliases
 from snakepit._tools.wiretypes.leaves import ANY, Type, leaf, row_of, travels_as_text
 
 if TYPE_CHECKING:
@@ -74,8 +75,12 @@ class _Writer:
         self._aliases = aliases
         self._places: list[tuple[Any, int]] = []  # a list, since a hint may have no hash
         self._inside: list[Any] = []
+        self._inherited = InheritedAliases(())
 
     def arguments(self, signature: Signature, properties: dict[str, Any]) -> Type:
+        checkers = [*signature.checkers.values(), signature.extra]
+        checkers.append(signature.item if signature.input else None)
+        self._inherited = InheritedAliases(checker.node for checker in checkers if checker)
         found = []
         for key, checker in signature.checkers.items():
             said = properties.get(key, {})
@@ -84,7 +89,8 @@ class _Writer:
                 default = ""
             name = signature.renamed.get(key, key)
             doc = said.get("description", "")
-            found.append(members.Member(name, key, checker.node, default, doc))
+            others = tuple(other for other, own in signature.synonyms.items() if own == key)
+            found.append(members.Member(name, key, checker.node, default, doc, synonyms=others))
         rest = self.type(signature.extra.node) if signature.extra else None
         return {"kind": "struct", "fields": self._fields(found, {}), "rest": rest}
 
@@ -112,7 +118,8 @@ class _Writer:
             case Constrained() | Alias() | models.CheckedAgain():
                 found = self._inner(node, node.parts())
             case Record():
-                found = self._struct(node, members.of_record(node, output=self._output))
+                fields = members.of_record(node, self._inherited, output=self._output)
+                found = self._struct(node, fields)
             case models.Validated():
                 found = self._validated(node)
             case classes.Made():
@@ -199,6 +206,7 @@ class _Writer:
             about = {
                 "name": member.name if member.name != member.key else "",
                 "alias": member.alias if member.alias != member.key else "",
+                "synonyms": [key for key in dict.fromkeys(member.synonyms) if key != member.key],
                 "default": member.default,
                 "doc": member.doc or said.get(member.name),
             }
