@@ -64,7 +64,7 @@ func (d decoder) field(v reflect.Value, form *typeForm, seen []rank) error {
 		}
 		return d.skip()
 	}
-	given := fields[i].rankOf(name)
+	given := rankOf(name, fields[i].aliases)
 	if seen[i] != unseen && given > seen[i] {
 		return d.skip()
 	}

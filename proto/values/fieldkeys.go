@@ -13,8 +13,9 @@ const (
 	ownKey      // the aliases follow
 )
 
-func (f *field) rankOf(key string) rank {
-	return ownKey + rank(min(slices.Index(f.aliases, key)+1, math.MaxUint8-int(ownKey))) //nolint:gosec // min bounds it
+// rankOf returns the rank of a key that belongs to a field with these aliases.
+func rankOf(key string, aliases []string) rank {
+	return ownKey + rank(min(slices.Index(aliases, key)+1, math.MaxUint8-int(ownKey))) //nolint:gosec // min bounds it
 }
 
 // keyIn returns the key that counts for a field, and reports whether entries has one.

@@ -176,7 +176,7 @@ func (d decoder) missingColumn(t Table, of reflect.Type, fields []field) error {
 	for _, c := range t.Columns {
 		name, _ := c.Name.(string)
 		if i := d.find(fields, name); i >= 0 {
-			seen[i] = fields[i].rankOf(name)
+			seen[i] = rankOf(name, fields[i].aliases)
 		}
 	}
 	return d.missing(of, fields, seen)
