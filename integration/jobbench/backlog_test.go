@@ -70,7 +70,7 @@ func compareBacklogs(b *testing.B, kind string) {
 	}
 	figures.print(b)
 	b.ReportMetric(program.Median(figures[[2]string{"filter-lookups", many.name}]), "backlog-filter@"+kind)
-	for _, quantity := range []string{"submit-ms", "find-ms", "page-ms", "start-ms", "memory-MiB", "rate"} {
+	for _, quantity := range []string{"submit-ms", "find-ms", "page-ms", "summary-ms", "start-ms", "memory-MiB", "rate"} {
 		name, _, _ := strings.Cut(quantity, "-")
 		b.ReportMetric(figures.ratio(quantity, many.name, few.name), "backlog-"+name+"@"+kind)
 	}
@@ -111,6 +111,9 @@ func (l *backlog) measure(figures series) {
 	}
 	lookUp, slowest := timeRequests("find-ms", 1000, l.find), 0.0
 	timeRequests("page-ms", 100, l.readPage)
+	timeRequests("summary-ms", 100, func(ctx context.Context) error {
+		return l.sp.Call(ctx, jobwire.Tool, jobwire.Request{Op: jobwire.Summarize}, nil)
+	})
 	for name, filter := range filters() {
 		filter.Op, filter.Limit = jobwire.List, pageSize
 		slowest = max(slowest, timeRequests(name+"-ms", 20, func(ctx context.Context) error { return l.sp.Call(ctx, jobwire.Tool, filter, nil) }))

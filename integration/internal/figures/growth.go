@@ -32,7 +32,7 @@ func callBounds() (all []bound) {
 
 func backlogBounds() (all []bound) {
 	for _, at := range []string{"@SQLite", "@PostgreSQL"} {
-		for _, request := range []string{"submit", "find", "page", "start"} {
+		for _, request := range []string{"submit", "find", "page", "summary", "start"} {
 			all = append(all, timeAtMostDoubles("backlog-"+request+at))
 		}
 		all = append(all, memoryGrowsByAtMostAQuarter("backlog-memory"+at), rateAtMostHalves("backlog-rate"+at))

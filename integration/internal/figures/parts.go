@@ -176,7 +176,6 @@ func backlogTable() table {
 	return table{"waiting jobs", systems("1,000 on SQLite", "1,000,000 on SQLite", "1,000 on PostgreSQL", "1,000,000 on PostgreSQL"), []row{
 		{"submit-ms", "a submission", "ms"},
 		{"find-ms", "a look-up", "ms"},
-		{"filter-lookups", "the slowest filter's first page, in look-ups", ""},
 		{"memory-MiB", "the host's memory", "MiB"},
 		{"rate", "jobs run a second", ""},
 	}}

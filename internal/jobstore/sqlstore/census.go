@@ -39,26 +39,29 @@ func (s *store) readSummary(ctx context.Context) (sum jobwire.Summary, err error
 		coalesce((SELECT jobs FROM snakepit.usage WHERE owner = '` + allOwners + `'), 0),
 		coalesce((SELECT bytes FROM snakepit.usage WHERE owner = '` + allOwners + `'), 0),
 		(SELECT count(*) FROM snakepit.job WHERE state = 'running'),
-		coalesce((SELECT min(at) FROM (SELECT min(at) AS at FROM snakepit.job WHERE state = 'queued'
-			UNION ALL SELECT min(at) FROM snakepit.job WHERE state = 'blocked') firsts WHERE at <= ?), 0),
+		coalesce((SELECT min(at) FROM snakepit.job WHERE state = 'queued'), 0),
+		coalesce((SELECT min(at) FROM snakepit.job WHERE state = 'blocked'), 0),
 		coalesce((SELECT pool FROM snakepit.job WHERE state = 'queued' ORDER BY at LIMIT 1), ''),
-		EXISTS (SELECT 1 FROM snakepit.job WHERE state = 'blocked'),
 		(SELECT count(*) FROM snakepit.job WHERE state = '` + string(stateUnreadable) + `')`
 	inInbox := ""
 	if s.db.IsShared {
 		inInbox = " + (SELECT count(*) FROM snakepit.inbox WHERE unreadable)"
 	}
 	var owner, oldestPool string
-	var unfinished, unreadable int64
-	var hasBlocked bool
-	targets := []any{&owner, &sum.Paused, &unfinished, &sum.Bytes, &sum.Running, &sum.OldestDue, &oldestPool, &hasBlocked, &unreadable}
-	if err := s.db.reads().one(ctx, targets, query+inInbox+" FROM snakepit.store", s.clock.now()); err != nil {
+	var unfinished, firstQueued, firstBlocked, unreadable int64
+	targets := []any{&owner, &sum.Paused, &unfinished, &sum.Bytes, &sum.Running, &firstQueued, &firstBlocked, &oldestPool, &unreadable}
+	if err := s.db.reads().one(ctx, targets, query+inInbox+" FROM snakepit.store"); err != nil {
 		return sum, err
 	}
 	sum.Queued = unfinished - sum.Running
+	for _, first := range []int64{firstQueued, firstBlocked} { // With this condition in the query, SQLite reads all waiting jobs.
+		if first != 0 && first <= s.clock.now() {
+			sum.OldestDue = min(first, cmp.Or(sum.OldestDue, first))
+		}
+	}
 	s.census.mu.Lock()
 	defer s.census.mu.Unlock()
-	s.census.summary, s.census.oldestPool, s.census.unreadable, s.census.hasBlocked = sum, oldestPool, unreadable, hasBlocked
+	s.census.summary, s.census.oldestPool, s.census.unreadable, s.census.hasBlocked = sum, oldestPool, unreadable, firstBlocked != 0
 	return sum, s.checkOwner(owner)
 }
 
