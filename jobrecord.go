@@ -2,6 +2,7 @@ package snakepit
 
 import (
 	"context"
+	"reflect"
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -41,11 +42,40 @@ func (j *Job) Record(ctx context.Context) (*JobRecord, error) {
 	return record, nil
 }
 
-// Args decodes the job's arguments into out. Of the options only [Complete] counts.
-// Errors: permission_denied for a token with the role call, if a tool has submitted the job.
+// Args decodes the job's arguments into out. Of the options only [Complete] counts. With it, a datetime without a zone
+// doesn't fit a time.Time. Errors: permission_denied for a token with the role call, if a tool has submitted the job.
 func (r *JobRecord) Args(out any, opts ...CallOption) error {
 	if len(r.args) == 0 {
 		return errdefs.New(errdefs.PermissionDenied, "only an operator reads the arguments of this job, which may be a tool's own")
 	}
-	return values.Rules{Zeros: true, Complete: Apply(opts).Rules.Complete}.Decode(r.args, out)
+	rules := values.Rules{Zeros: true, Complete: Apply(opts).Rules.Complete}
+	if err := rules.Decode(r.args, out); err != nil || !rules.Complete {
+		return err
+	}
+	if again, err := values.Encode(out); err == nil && naiveTimesIn(again) < naiveTimesIn(r.args) {
+		e := errdefs.New(errdefs.InvalidArguments, "the job has a datetime without a zone, which a time.Time would turn into UTC")
+		e.Hint = "read the record's Args into a map[string]any, or give the parameter the hint NaiveDatetime; Retry runs the job with its own arguments"
+		return e
+	}
+	return nil
+}
+
+func naiveTimesIn(encoded []byte) int {
+	var all any
+	_ = values.Decode(encoded, &all) // It was encoded or decoded just now.
+	return countNaiveTimes(reflect.ValueOf(all))
+}
+
+func countNaiveTimes(v reflect.Value) (n int) {
+	switch kind := v.Kind(); {
+	case kind == reflect.Interface:
+		return countNaiveTimes(v.Elem())
+	case kind == reflect.Struct && v.Type() == reflect.TypeFor[values.NaiveTime]():
+		return 1
+	case (kind == reflect.Map || kind == reflect.Slice) && v.Type().Elem().Kind() == reflect.Interface:
+		for _, part := range v.Seq2() {
+			n += countNaiveTimes(part)
+		}
+	}
+	return n
 }

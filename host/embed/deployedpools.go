@@ -78,7 +78,7 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 			continue
 		}
 		if err == nil && r.ProtectsSessions {
-			err = cmp.Or(trial.refusal(), d.h.jobs.CheckSchedules(p.Name, trial.tools))
+			err = trial.refusal()
 		}
 		if err == nil {
 			warnings, err = d.checkJobs(ctx, r, p.Name, trial.tools, warnings)
@@ -93,8 +93,14 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 	return warnings, d.checkRoom(ctx, r, next)
 }
 
-// checkJobs refuses tools that a pool's waiting jobs don't fit. For a release that protects nothing, that becomes the first warning.
+// checkJobs refuses tools with a wrong schedule, and those that a pool's waiting jobs don't fit.
+// For a release that protects nothing, that becomes the first warning.
 func (d *deployedPools) checkJobs(ctx context.Context, r deploy.Release, pool string, tools []driver.Tool, warnings []string) ([]string, error) {
+	if err := d.h.jobs.CheckSchedules(pool, tools); err != nil && r.ProtectsSessions {
+		return warnings, err
+	} else if err != nil {
+		warnings = slices.Insert(warnings, 0, errdefs.Of(err).Message)
+	}
 	misfits := d.h.misfits(ctx, pool, d.h.engine.Tools(pool), tools)
 	switch {
 	case misfits == "":

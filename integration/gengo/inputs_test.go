@@ -9,9 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/integration/gengo/testdata/hints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/values"
 )
 
 // meeting returns arguments of the tool minutes whose meeting has the required fields, and then more.
@@ -42,7 +44,8 @@ func faultPaths(err error) (paths []string) {
 }
 
 func TestArgumentsOfAJobThatAToolSubmittedKeepEverySpelling(t *testing.T) {
-	ctx, c := t.Context(), hints.New(startWithJobs(t))
+	sp := startWithJobs(t)
+	ctx, c := t.Context(), hints.New(sp)
 	sent := hints.Meeting{
 		StartedAt: noon(), ChairName: new("bo"), Room: &hints.Room{Floor: new(2)}, Votes: map[string][]int{"a": {1}}, Size: &[2]int{2, 3},
 		Turns:  []hints.SpeechOrPause{{Speech: &hints.Speech{TurnType: hints.SpeechTurnTypeSpeech, SpeakerName: new("ann")}}},
@@ -58,6 +61,12 @@ func TestArgumentsOfAJobThatAToolSubmittedKeepEverySpelling(t *testing.T) {
 	again, err := c.Minutes(ctx, args)
 	must(t, err)
 	equal(t, again, first)
+
+	naive := map[string]any{"meeting": map[string]any{"startedAt": values.NaiveTime{Time: noon()}, "chairName": nil, "turns": []any{}}}
+	job, err := snakepit.Submit(ctx, sp, "minutes", naive, snakepit.Plan{})
+	must(t, err)
+	_, err = c.Minutes_Args(ctx, job.ID)
+	fails(t, err, "without a zone")
 }
 
 func TestDecodedInputMeansWhatItMeansToTheHTTPRoute(t *testing.T) {
@@ -79,7 +88,7 @@ func TestDecodedInputMeansWhatItMeansToTheHTTPRoute(t *testing.T) {
 		meeting(`"turns":[],"agenda":{"firstItem":"tea"}`),
 	} {
 		var args hints.MinutesArgs
-		must(t, json.Unmarshal([]byte(body), &args))
+		must(t, values.UnmarshalInput([]byte(body), &args))
 		got, err := hints.New(sp).Minutes(t.Context(), args)
 		must(t, err)
 		status, answer := post(t, sp.URL(), token, body)
@@ -95,7 +104,6 @@ func TestDecodedInputMeansWhatItMeansToTheHTTPRoute(t *testing.T) {
 		`{"meeting":null}`:                       "$.meeting",
 		`{"Meeting":{}}`:                         "$.meeting",
 		`{"meeting":{}}`:                         "$.meeting.startedAt $.meeting.turns $.meeting.chairName",
-		meeting(`"turns":null`):                  "$.meeting.turns",
 		meeting(`"turns":[1,null]`):              "$.meeting.turns[0] $.meeting.turns[1]",
 		meeting(`"turns":[{"turnType":"song"}]`): "$.meeting.turns[0]",
 		meeting(`"turns":[{"turnType":"speech","speakerName":1}]`):      "$.meeting.turns[0].speakerName",
@@ -104,7 +112,7 @@ func TestDecodedInputMeansWhatItMeansToTheHTTPRoute(t *testing.T) {
 		`{"meeting":{"started_at":"soon","chairName":null,"turns":[]}}`: "$.meeting.started_at",
 		meeting(`"turns":[]},"MaxWords":5,"seat":{`):                    "$.maxWords",
 	} {
-		err := json.Unmarshal([]byte(body), new(hints.MinutesArgs))
+		err := values.UnmarshalInput([]byte(body), new(hints.MinutesArgs))
 		equal(t, strings.Join(faultPaths(err), " "), paths)
 		status, answer := post(t, sp.URL(), token, body)
 		if got := errdefs.HTTPStatus(err); got != status || got != http.StatusUnprocessableEntity {
@@ -115,16 +123,35 @@ func TestDecodedInputMeansWhatItMeansToTheHTTPRoute(t *testing.T) {
 
 func TestFaultsOfAnInputAreBounded(t *testing.T) {
 	t.Parallel()
-	many := errdefs.FaultsOf(json.Unmarshal([]byte(`{"v":[`+strings.Repeat("1,", 99)+`1]}`), new(hints.EchoListArgs)))
+	many := errdefs.FaultsOf(values.UnmarshalInput([]byte(`{"v":[`+strings.Repeat("1,", 99)+`1]}`), new(hints.EchoListArgs)))
 	equal(t, []any{len(many.List), many.More}, []any{50, true})
 	deep := strings.Repeat(`{"children":[],"twin":`, 200) + "null" + strings.Repeat("}", 200)
-	fails(t, json.Unmarshal([]byte(deep), new(hints.Tree)), "nested deeper than")
+	fails(t, values.UnmarshalInput([]byte(deep), new(hints.Tree)), "nested deeper than")
+	long := faultPaths(values.UnmarshalInput([]byte(meeting(`"turns":[],"votes":{"`+strings.Repeat("a", 1<<20)+`":[""]}`)), new(hints.MinutesArgs)))
+	equal(t, long, []string{`$.meeting.votes["` + strings.Repeat("a", 64) + `"][0]`})
 }
 
-func TestUnmarshalJSONOfAnInputRefusesMalformedJSONAsInvalidArguments(t *testing.T) {
+func TestInputKeepsLargeIntegersAndReadsWhatEncodingJSONWrites(t *testing.T) {
+	t.Parallel()
+	var anything hints.EchoAnyArgs
+	must(t, values.UnmarshalInput([]byte(`{"v":{"id":9007199254740993}}`), &anything))
+	equal[any](t, anything.V, map[string]any{"id": int64(9007199254740993)})
+	stored, err := json.Marshal(hints.EchoListArgs{})
+	must(t, err)
+	must(t, values.UnmarshalInput(stored, new(hints.EchoListArgs)))
+	var outer struct {
+		hints.EchoIntArgs
+
+		Note string `json:"note"`
+	}
+	must(t, json.Unmarshal([]byte(`{"v":1,"note":"x"}`), &outer))
+	equal(t, outer.Note, "x")
+}
+
+func TestInputRefusesMalformedJSONAsInvalidArguments(t *testing.T) {
 	t.Parallel()
 	for _, body := range []string{``, `{"v":`, `[]`} {
-		err := new(hints.EchoIntArgs).UnmarshalJSON([]byte(body))
+		err := values.UnmarshalInput([]byte(body), new(hints.EchoIntArgs))
 		equal(t, []any{errdefs.HTTPStatus(err), faultPaths(err)}, []any{422, []string{"$"}})
 	}
 }

@@ -30,13 +30,11 @@ func TestGeneratedTypesHavePythonsJSON(t *testing.T) {
 	unset, err := json.Marshal(hints.CatOrDog{})
 	must(t, err)
 	equal(t, string(unset), "null")
-	wantJSON(t, hints.EchoListArgs{}, `{"v":[]}`)
 	equal(t, wantJSON(t, hints.StrIntTuple{V0: "a", V1: 1}, `["a",1]`).V1, 1)
 	equal(t, wantJSON(t, hints.EchoTimedeltaArgs{V: 90500 * time.Millisecond}, `{"v":90.5}`).V, 90500*time.Millisecond)
 	equal(t, wantJSON(t, hints.EchoComplexArgs{V: 1 + 2i}, `{"v":{"real":1.0,"imag":2.0}}`).V, 1+2i)
-	wantJSON(t, hints.EchoBytesKeysArgs{V: values.Map{{Key: "a", Value: 1}}}, `{"v":{"a":1}}`)
-	fails(t, json.Unmarshal([]byte(`{"v":{}}`), new(hints.EchoNdarrayArgs)), "invalid_arguments: $.v")
-	fails(t, json.Unmarshal([]byte(`{"v":{"$file":"a"}}`), new(hints.EchoFileArgs)), "$.v.content")
+	fails(t, values.UnmarshalInput([]byte(`{"v":{}}`), new(hints.EchoNdarrayArgs)), "invalid_arguments: $.v")
+	fails(t, values.UnmarshalInput([]byte(`{"v":{"$file":"a"}}`), new(hints.EchoFileArgs)), "$.v.content")
 	args := hints.DefaultsArgs{Limit: new(*int), Extra: map[string]int{"a": 1}}
 	equal(t, wantJSON(t, args, `{"limit":null,"a":1}`), args)
 

@@ -147,7 +147,7 @@ func (f *file) structCode(t *tooltypes.Type, name, place string, taken []*toolty
 		keys[field.Key] = true
 		fieldName := names.claim(stable[cmp.Or(field.Name, field.Key)])
 		goType := f.fieldType(t, field, place+fieldName)
-		needsMethods = needsMethods || isForeignToJSON(field, goType) || isInput && hasContainer(goType)
+		needsMethods = needsMethods || isForeignToJSON(field, goType)
 		tag := tagOf(t, field, goType, keyMarks(t, i, taken))
 		fmt.Fprintf(&fields, "%s%s %s `%s`\n", comment(field.Doc+"\n"+noteOn(field, goType)), fieldName, goType, tag)
 	}
@@ -158,8 +158,6 @@ func (f *file) structCode(t *tooltypes.Type, name, place string, taken []*toolty
 	code := fmt.Sprintf("type %s struct {\n%s}\n", name, &fields)
 	if needsMethods {
 		code += f.jsonMethods(name, isInput)
-	} else if isInput && len(t.Fields) > 0 {
-		code += f.unmarshalMethod(name, isInput)
 	}
 	return code
 }

@@ -46,11 +46,10 @@
 // another. Tools in Go have only JSON Schemas, and what those leave open is any.
 //
 // With encoding/json, a struct has the JSON of the tool's HTTP route. Where a json tag can't say that, as for a union, a
-// tuple or a timedelta, the struct has the methods MarshalJSON and UnmarshalJSON. Each struct that a tool takes has an
-// UnmarshalJSON that calls values.UnmarshalInput, and a MarshalJSON if it has a slice or a map, so that nil is written as
-// empty. Give such a struct a field's name in a struct of your own, since embedding would pass its methods on.
+// tuple or a timedelta, the struct has the methods MarshalJSON and UnmarshalJSON. Give such a struct a field's name
+// in a struct of your own, since embedding would pass its methods on.
 //
-// A field of a struct that a tool takes is read from each key that the worker reads for it, in JSON and in a job's record.
+// A field of a struct that a tool takes is read from each key that the worker reads for it, by values.UnmarshalInput and in a job's record.
 //
 // # Optional values
 //

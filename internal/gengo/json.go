@@ -25,15 +25,9 @@ func (f *file) unmarshalMethod(name string, isInput bool) string {
 }
 
 // isForeignToJSON reports whether encoding/json would get a field wrong by itself. Structs without such a field get no
-// MarshalJSON, since a struct that embeds them would inherit it.
+// methods, since a struct that embeds them would inherit those.
 func isForeignToJSON(field tooltypes.Field, goType string) bool {
 	element := goType[strings.LastIndexAny(goType, "*]")+1:]
 	return field.Alias != "" || constantOf(field) != "" || !plainKey.MatchString(field.Key) || strings.HasPrefix(goType, "**") ||
 		slices.Contains([]string{"time.Duration", "complex64", "complex128"}, element)
-}
-
-// hasContainer reports whether a Go type has a slice or a map. encoding/json writes a nil one as null, which no tool
-// takes for it.
-func hasContainer(goType string) bool {
-	return strings.Contains(goType, "[]") || strings.Contains(goType, "map[") || strings.Contains(goType, "values.Map")
 }

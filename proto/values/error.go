@@ -83,7 +83,7 @@ func keySegment(key string) string {
 		isLower := 'a' <= c && c <= 'z'
 		isUpper := 'A' <= c && c <= 'Z'
 		isLaterDigit := i > 0 && '0' <= c && c <= '9'
-		if c != '_' && !isLower && !isUpper && !isLaterDigit {
+		if i == 64 || c != '_' && !isLower && !isUpper && !isLaterDigit {
 			return "[" + strconv.QuoteToASCII(key[:min(len(key), 64)]) + "]"
 		}
 	}

@@ -25,6 +25,14 @@ type jsonReader struct {
 	faults  errdefs.Faults
 }
 
+// span is a json.RawMessage that shares the memory of the text that json.Unmarshal has got, so no level copies its parts.
+type span []byte
+
+func (s *span) UnmarshalJSON(text []byte) error {
+	*s = text
+	return nil
+}
+
 // document reads a whole text. For an input, null counts as an object without keys.
 func (r *jsonReader) document(text []byte, out any) {
 	text = bytes.TrimSpace(text)
@@ -81,7 +89,7 @@ func (r *jsonReader) value(text []byte, v reflect.Value) {
 		r.null(v)
 	case t.Kind() == reflect.Pointer:
 		r.value(text, target(v))
-	case isBeyondJSON(t):
+	case isBeyondJSON(t), t.Kind() == reflect.Interface: // Its integers stay integers.
 		r.decode(text, v)
 	case t == reflect.TypeFor[time.Time]() && bytes.HasSuffix(text, []byte(`]"`)): // with the name of its zone
 		r.decode(slices.Concat([]byte(`{"$datetime":`), text, []byte("}")), v)
@@ -111,7 +119,7 @@ func isBeyondJSON(t reflect.Type) bool {
 	return false
 }
 
-// isJSONLeaf reports whether encoding/json reads a type as a whole: a scalar, an interface, or a type with a text.
+// isJSONLeaf reports whether encoding/json reads a type as a whole: a scalar, or a type with a text.
 func isJSONLeaf(t reflect.Type) bool {
 	hasParts := t.Kind() == reflect.Struct || t.Kind() == reflect.Map || t.Kind() == reflect.Slice || t.Kind() == reflect.Array
 	return !hasParts || reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
@@ -121,7 +129,7 @@ func (r *jsonReader) null(v reflect.Value) {
 	switch t := v.Type(); {
 	case t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Pointer: // None, and not the default
 		v.Set(reflect.New(t.Elem()))
-	case r.isInput && t.Kind() != reflect.Pointer && t.Kind() != reflect.Interface:
+	case r.isInput && !slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Interface, reflect.Slice, reflect.Map}, t.Kind()): // encoding/json writes an empty container so.
 		r.refuse("", "expected a value, got null")
 	default:
 		v.SetZero()
@@ -143,7 +151,7 @@ func (r *jsonReader) sequence(text []byte, v reflect.Value) {
 	if readPlainList(text, v) {
 		return
 	}
-	var items []json.RawMessage
+	var items []span
 	if !r.unmarshal(text, &items, "an array") {
 		return
 	}
@@ -166,7 +174,7 @@ func readPlainList(text []byte, v reflect.Value) bool {
 }
 
 func (r *jsonReader) mapping(text []byte, v reflect.Value) {
-	entries := reflect.New(reflect.MapOf(v.Type().Key(), reflect.TypeFor[json.RawMessage]()))
+	entries := reflect.New(reflect.MapOf(v.Type().Key(), reflect.TypeFor[span]()))
 	if !r.unmarshal(text, entries.Interface(), "an object with keys of the type "+nameOf(v.Type().Key())) {
 		return
 	}
@@ -195,9 +203,17 @@ func (r *jsonReader) structure(text []byte, v reflect.Value) {
 }
 
 func (r *jsonReader) option(text []byte, v reflect.Value) {
-	var entries map[string]any
-	if !r.unmarshal(text, &entries, "an object") {
+	var parts map[string]span
+	if !r.unmarshal(text, &parts, "an object") {
 		return
+	}
+	entries := map[string]any{}
+	for key, part := range parts {
+		var scalar any
+		if part[0] != '{' && part[0] != '[' {
+			_ = json.Unmarshal(part, &scalar) // A number that is too large is no tag.
+		}
+		entries[key] = scalar
 	}
 	v.SetZero()
 	for _, f := range formOf(v.Type()).fields {
@@ -211,7 +227,7 @@ func (r *jsonReader) option(text []byte, v reflect.Value) {
 
 // tuple reads fields by their place. Those at the end may be left out if they have defaults.
 func (r *jsonReader) tuple(text []byte, v reflect.Value, fields []field) {
-	var items []json.RawMessage
+	var items []span
 	if !r.unmarshal(text, &items, "an array") {
 		return
 	}
@@ -225,7 +241,7 @@ func (r *jsonReader) tuple(text []byte, v reflect.Value, fields []field) {
 }
 
 func (r *jsonReader) object(text []byte, v reflect.Value, form *typeForm) {
-	var entries map[string]json.RawMessage
+	var entries map[string]span
 	if !r.unmarshal(text, &entries, "an object") {
 		return
 	}
@@ -260,7 +276,7 @@ func (r *jsonReader) field(segment string, text []byte, v reflect.Value, f field
 	r.part(segment, text, into)
 }
 
-func (r *jsonReader) rest(entries map[string]json.RawMessage, keys []string, rest reflect.Value) {
+func (r *jsonReader) rest(entries map[string]span, keys []string, rest reflect.Value) {
 	for _, key := range keys {
 		if rest.IsNil() {
 			rest.Set(reflect.MakeMap(rest.Type()))

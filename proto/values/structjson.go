@@ -31,8 +31,8 @@ func UnmarshalStruct(text []byte, out any) error {
 	return r.firstFault()
 }
 
-// UnmarshalInput is [UnmarshalStruct] for a struct that a tool takes. As the tool's HTTP route does, it refuses a
-// missing required field, null for a required value that can't be None, and a key in another case.
+// UnmarshalInput reads JSON into out, a pointer to a generated struct that a tool takes. As the tool's HTTP route does, it refuses a
+// missing required field, null for a required value that is neither optional nor a container, and a key in another case.
 //
 // Errors: invalid_arguments, with the paths for [errdefs.FaultsOf]. The error wraps the *[Error] of the first fault.
 func UnmarshalInput(text []byte, out any) error {

@@ -38,7 +38,7 @@ def files_below(folder: str) -> list[Path]:
     files: list[Path] = []
     for parent, folders, names in os.walk(folder) if folder else ():
         folders[:] = [name for name in folders if not is_generated(name)]
-        files += [Path(parent, name) for name in names if not is_generated(name)]
+        files += [Path(parent, name) for name in names if not name.endswith(".snakepit.lock")]
     return files
 
 

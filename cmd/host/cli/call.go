@@ -23,7 +23,7 @@ import (
 type callFlags struct {
 	json    string
 	stream  bool
-	quiet   bool // what the tool prints isn't shown
+	quiet   bool // what the tool prints isn't shown, and the host's log stands in for its notices
 	pool    string
 	session string
 	module  string

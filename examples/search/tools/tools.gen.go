@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/proto/values"
 )
 
 // Client calls the tools with their types. It's safe for concurrent use.
@@ -37,9 +36,6 @@ func (c *Client) Embed(ctx context.Context, args EmbedArgs, opts ...snakepit.Cal
 type EmbedArgs struct {
 	Text string `json:"text"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EmbedArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 func (c *Client) options(opts []snakepit.CallOption, more ...snakepit.CallOption) []snakepit.CallOption {
 	return slices.Concat(c.opts, opts, more)

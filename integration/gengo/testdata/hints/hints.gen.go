@@ -2669,9 +2669,6 @@ type Room struct {
 	Floor *int `json:"floor,omitzero" snakepit:"alias=level&alias=storey"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *Room) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // Box is the class Box.
 //
 // A box.
@@ -2734,9 +2731,6 @@ type Part struct {
 	UserID int `json:"user_id"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *Part) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // Checked is the class Checked.
 type Checked struct {
 	TopK int `json:"top_k" snakepit:"alias=topK"`
@@ -2754,9 +2748,6 @@ type Stripped struct {
 	Note *string `json:"note,omitzero"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *Stripped) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EndlessIntTuple is a tuple[Endless, int].
 type EndlessIntTuple struct {
 	V0 Endless `snakepit:"item"`
@@ -2773,9 +2764,6 @@ func (v *EndlessIntTuple) UnmarshalJSON(text []byte) error { return values.Unmar
 type Endless struct {
 	Again *EndlessIntTuple `json:"again" snakepit:"required"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *Endless) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // Right is the class Right.
 type Right int
@@ -2821,22 +2809,10 @@ type Owner struct {
 	Cats []Cat `json:"cats"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v Owner) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *Owner) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // PagePart is the class Page Part.
 type PagePart struct {
 	Items []Part `json:"items"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v PagePart) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *PagePart) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // Scaled is the class Scaled.
 type Scaled struct {
@@ -3011,12 +2987,6 @@ type SparseMatrix struct {
 	Data   values.Array `json:"data"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v SparseMatrix) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *SparseMatrix) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EventType is named after the place where the tools use it.
 type EventType string
 
@@ -3053,12 +3023,6 @@ type Tree struct {
 	Twin     *Tree  `json:"twin,omitzero"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v Tree) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *Tree) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // OptionsMode is named after the place where the tools use it.
 type OptionsMode string
 
@@ -3082,32 +3046,20 @@ type Options struct {
 	Mode *OptionsMode `json:"mode,omitzero"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *Options) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // AsBoxArgs has the arguments of [Client.AsBox].
 type AsBoxArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *AsBoxArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // AsBoxesArgs has the arguments of [Client.AsBoxes].
 type AsBoxesArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *AsBoxesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // AsColoursArgs has the arguments of [Client.AsColours].
 type AsColoursArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *AsColoursArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // DefaultsArgs has the arguments of [Client.Defaults].
 type DefaultsArgs struct {
@@ -3132,19 +3084,10 @@ type EchoAddressArgs struct {
 	V string `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoAddressArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoAliasArgs has the arguments of [Client.EchoAlias].
 type EchoAliasArgs struct {
 	V []any `json:"v"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoAliasArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoAliasArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // UserInput is the class User.
 type UserInput struct {
@@ -3154,32 +3097,20 @@ type UserInput struct {
 	Joined   values.Date `json:"joined"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *UserInput) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoAliasesArgs has the arguments of [Client.EchoAliases].
 type EchoAliasesArgs struct {
 	V UserInput `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoAliasesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoAnyArgs has the arguments of [Client.EchoAny].
 type EchoAnyArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoAnyArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoArrayArgs has the arguments of [Client.EchoArray].
 type EchoArrayArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoArrayArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoArrayLikeArgs has the arguments of [Client.EchoArrayLike].
 type EchoArrayLikeArgs struct {
@@ -3187,16 +3118,10 @@ type EchoArrayLikeArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoArrayLikeArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoAttrsArgs has the arguments of [Client.EchoAttrs].
 type EchoAttrsArgs struct {
 	V Part `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoAttrsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoBaseArgs has the arguments of [Client.EchoBase].
 type EchoBaseArgs struct {
@@ -3204,16 +3129,10 @@ type EchoBaseArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoBaseArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoBoolArgs has the arguments of [Client.EchoBool].
 type EchoBoolArgs struct {
 	V bool `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoBoolArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoBoolsArgs has the arguments of [Client.EchoBools].
 type EchoBoolsArgs struct {
@@ -3221,19 +3140,10 @@ type EchoBoolsArgs struct {
 	V []bool `json:"v" snakepit:"array"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoBoolsArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoBoolsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoBoundedArgs has the arguments of [Client.EchoBounded].
 type EchoBoundedArgs struct {
 	V int `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoBoundedArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoByteStringsArgs has the arguments of [Client.EchoByteStrings].
 type EchoByteStringsArgs struct {
@@ -3241,60 +3151,30 @@ type EchoByteStringsArgs struct {
 	V [][]byte `json:"v"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoByteStringsArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoByteStringsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoBytearrayArgs has the arguments of [Client.EchoBytearray].
 type EchoBytearrayArgs struct {
 	V []byte `json:"v"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoBytearrayArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoBytearrayArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoBytesArgs has the arguments of [Client.EchoBytes].
 type EchoBytesArgs struct {
 	V []byte `json:"v"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoBytesArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoBytesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoBytesKeysArgs has the arguments of [Client.EchoBytesKeys].
 type EchoBytesKeysArgs struct {
 	V values.Map `json:"v"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoBytesKeysArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoBytesKeysArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // CheckedInput is the class Checked.
 type CheckedInput struct {
 	TopK int `json:"topK" snakepit:"alias=top_k"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *CheckedInput) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoCheckedArgs has the arguments of [Client.EchoChecked].
 type EchoCheckedArgs struct {
 	V CheckedInput `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoCheckedArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoComplexArgs has the arguments of [Client.EchoComplex].
 type EchoComplexArgs struct {
@@ -3312,143 +3192,80 @@ type EchoConfiguredArgs struct {
 	V Stripped `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoConfiguredArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoCounterArgs has the arguments of [Client.EchoCounter].
 type EchoCounterArgs struct {
 	V map[string]int `json:"v"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoCounterArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoCounterArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoDataclassArgs has the arguments of [Client.EchoDataclass].
 type EchoDataclassArgs struct {
 	V Box `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoDataclassArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoDateArgs has the arguments of [Client.EchoDate].
 type EchoDateArgs struct {
 	V values.Date `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoDateArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoDatetimeArgs has the arguments of [Client.EchoDatetime].
 type EchoDatetimeArgs struct {
 	V time.Time `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoDatetimeArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoDecimalArgs has the arguments of [Client.EchoDecimal].
 type EchoDecimalArgs struct {
 	V values.Decimal `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoDecimalArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoDefaultdictArgs has the arguments of [Client.EchoDefaultdict].
 type EchoDefaultdictArgs struct {
 	V map[string]int `json:"v"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoDefaultdictArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoDefaultdictArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoDequeArgs has the arguments of [Client.EchoDeque].
 type EchoDequeArgs struct {
 	V []int `json:"v"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoDequeArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoDequeArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoDictArgs has the arguments of [Client.EchoDict].
 type EchoDictArgs struct {
 	V map[string]any `json:"v"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoDictArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoDictArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoEndlessArgs has the arguments of [Client.EchoEndless].
 type EchoEndlessArgs struct {
 	V *Endless `json:"v" snakepit:"required"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoEndlessArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoEnumArgs has the arguments of [Client.EchoEnum].
 type EchoEnumArgs struct {
 	V Colour `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoEnumArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoEnumKeysArgs has the arguments of [Client.EchoEnumKeys].
 type EchoEnumKeysArgs struct {
 	V map[Colour]int `json:"v"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoEnumKeysArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoEnumKeysArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoFileArgs has the arguments of [Client.EchoFile].
 type EchoFileArgs struct {
 	V values.File `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoFileArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoFlagArgs has the arguments of [Client.EchoFlag].
 type EchoFlagArgs struct {
 	V Right `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoFlagArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoFloatArgs has the arguments of [Client.EchoFloat].
 type EchoFloatArgs struct {
 	V float64 `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoFloatArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoForwardArgs has the arguments of [Client.EchoForward].
 type EchoForwardArgs struct {
 	V Owner `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoForwardArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoFractionArgs has the arguments of [Client.EchoFraction].
 type EchoFractionArgs struct {
@@ -3456,27 +3273,15 @@ type EchoFractionArgs struct {
 	V string `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoFractionArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoFrozensetArgs has the arguments of [Client.EchoFrozenset].
 type EchoFrozensetArgs struct {
 	V []string `json:"v"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoFrozensetArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoFrozensetArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoGenericArgs has the arguments of [Client.EchoGeneric].
 type EchoGenericArgs struct {
 	V PagePart `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoGenericArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoHalvesArgs has the arguments of [Client.EchoHalves].
 type EchoHalvesArgs struct {
@@ -3484,63 +3289,36 @@ type EchoHalvesArgs struct {
 	V []float32 `json:"v" snakepit:"array"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoHalvesArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoHalvesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoImageArgs has the arguments of [Client.EchoImage].
 type EchoImageArgs struct {
 	// PIL.Image.Image
 	V any `json:"v" snakepit:"image&required"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoImageArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // ScaledInput is the class Scaled.
 type ScaledInput struct {
 	Factor int `json:"factor"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *ScaledInput) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoInitVarArgs has the arguments of [Client.EchoInitVar].
 type EchoInitVarArgs struct {
 	V ScaledInput `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoInitVarArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoIntArgs has the arguments of [Client.EchoInt].
 type EchoIntArgs struct {
 	V int `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoIntArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoInt32Args has the arguments of [Client.EchoInt32].
 type EchoInt32Args struct {
 	V int32 `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoInt32Args) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoIntKeysArgs has the arguments of [Client.EchoIntKeys].
 type EchoIntKeysArgs struct {
 	V map[int]string `json:"v"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoIntKeysArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoIntKeysArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoIntsArgs has the arguments of [Client.EchoInts].
 type EchoIntsArgs struct {
@@ -3548,33 +3326,15 @@ type EchoIntsArgs struct {
 	V []int64 `json:"v" snakepit:"array"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoIntsArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoIntsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoIterableArgs has the arguments of [Client.EchoIterable].
 type EchoIterableArgs struct {
 	V []int `json:"v"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoIterableArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoIterableArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoListArgs has the arguments of [Client.EchoList].
 type EchoListArgs struct {
 	V []string `json:"v"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoListArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoListArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoLiteralV is named after the place where the tools use it.
 type EchoLiteralV int
@@ -3599,19 +3359,10 @@ type EchoLiteralArgs struct {
 	V *EchoLiteralV `json:"v" snakepit:"required"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoLiteralArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoMappingArgs has the arguments of [Client.EchoMapping].
 type EchoMappingArgs struct {
 	V map[string]int `json:"v"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoMappingArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoMappingArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoMatrixArgs has the arguments of [Client.EchoMatrix].
 type EchoMatrixArgs struct {
@@ -3619,54 +3370,30 @@ type EchoMatrixArgs struct {
 	V [][]float32 `json:"v" snakepit:"array"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoMatrixArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoMatrixArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoMemoryFileArgs has the arguments of [Client.EchoMemoryFile].
 type EchoMemoryFileArgs struct {
 	V []byte `json:"v"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoMemoryFileArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoMemoryFileArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoMemoryviewArgs has the arguments of [Client.EchoMemoryview].
 type EchoMemoryviewArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoMemoryviewArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoModelArgs has the arguments of [Client.EchoModel].
 type EchoModelArgs struct {
 	V Record `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoModelArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoNamedTupleArgs has the arguments of [Client.EchoNamedTuple].
 type EchoNamedTupleArgs struct {
 	V Point `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoNamedTupleArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoNamesArgs has the arguments of [Client.EchoNames].
 type EchoNamesArgs struct {
 	V Client2 `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoNamesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoNdarrayArgs has the arguments of [Client.EchoNdarray].
 type EchoNdarrayArgs struct {
@@ -3674,43 +3401,25 @@ type EchoNdarrayArgs struct {
 	V values.Array `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoNdarrayArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoNewTypeArgs has the arguments of [Client.EchoNewType].
 type EchoNewTypeArgs struct {
 	V int `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoNewTypeArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoNoneArgs has the arguments of [Client.EchoNone].
 type EchoNoneArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoNoneArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoOptionalArgs has the arguments of [Client.EchoOptional].
 type EchoOptionalArgs struct {
 	V *[]int `json:"v" snakepit:"required"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoOptionalArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoOptionalArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoPairArgs has the arguments of [Client.EchoPair].
 type EchoPairArgs struct {
 	V [2]int `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoPairArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoPandasArgs has the arguments of [Client.EchoPandas].
 type EchoPandasArgs struct {
@@ -3718,17 +3427,11 @@ type EchoPandasArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoPandasArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoPathArgs has the arguments of [Client.EchoPath].
 type EchoPathArgs struct {
 	// pathlib.Path
 	V string `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoPathArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoPatternArgs has the arguments of [Client.EchoPattern].
 type EchoPatternArgs struct {
@@ -3736,20 +3439,11 @@ type EchoPatternArgs struct {
 	V string `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoPatternArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoPixelsArgs has the arguments of [Client.EchoPixels].
 type EchoPixelsArgs struct {
 	// numpy.ndarray of uint8
 	V [][][]uint8 `json:"v" snakepit:"array"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoPixelsArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoPixelsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoPolarsArgs has the arguments of [Client.EchoPolars].
 type EchoPolarsArgs struct {
@@ -3757,18 +3451,10 @@ type EchoPolarsArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoPolarsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoPolarsSeriesArgs has the arguments of [Client.EchoPolarsSeries].
 type EchoPolarsSeriesArgs struct {
 	// polars.Series: values ([1, 2]), or labels ({"a": 1})
 	V any `json:"v" snakepit:"required"`
-}
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoPolarsSeriesArgs) UnmarshalJSON(text []byte) error {
-	return values.UnmarshalInput(text, v)
 }
 
 // EchoProtocolArgs has the arguments of [Client.EchoProtocol].
@@ -3777,52 +3463,25 @@ type EchoProtocolArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoProtocolArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoRangeArgs has the arguments of [Client.EchoRange].
 type EchoRangeArgs struct {
 	V []int `json:"v"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoRangeArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoRangeArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoRootArgs has the arguments of [Client.EchoRoot].
 type EchoRootArgs struct {
 	V []int `json:"v"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoRootArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoRootArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoScoresArgs has the arguments of [Client.EchoScores].
 type EchoScoresArgs struct {
 	V []StrFloatTuple `json:"v"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoScoresArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoScoresArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoSequenceArgs has the arguments of [Client.EchoSequence].
 type EchoSequenceArgs struct {
 	V []int `json:"v"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoSequenceArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoSequenceArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoSeriesArgs has the arguments of [Client.EchoSeries].
 type EchoSeriesArgs struct {
@@ -3830,30 +3489,15 @@ type EchoSeriesArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoSeriesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoSetArgs has the arguments of [Client.EchoSet].
 type EchoSetArgs struct {
 	V []int `json:"v"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoSetArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoSetArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoSmallArgs has the arguments of [Client.EchoSmall].
 type EchoSmallArgs struct {
 	V []uint16 `json:"v"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoSmallArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoSmallArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoSparseArgs has the arguments of [Client.EchoSparse].
 type EchoSparseArgs struct {
@@ -3861,32 +3505,20 @@ type EchoSparseArgs struct {
 	V SparseMatrix `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoSparseArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoStrArgs has the arguments of [Client.EchoStr].
 type EchoStrArgs struct {
 	V string `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoStrArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoStrictArgs has the arguments of [Client.EchoStrict].
 type EchoStrictArgs struct {
 	V int `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoStrictArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoStructArgs has the arguments of [Client.EchoStruct].
 type EchoStructArgs struct {
 	V Event `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoStructArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoSubclassArgs has the arguments of [Client.EchoSubclass].
 type EchoSubclassArgs struct {
@@ -3894,22 +3526,10 @@ type EchoSubclassArgs struct {
 	V []string `json:"v"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoSubclassArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoSubclassArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoTaggedArgs has the arguments of [Client.EchoTagged].
 type EchoTaggedArgs struct {
 	V []CatOrDog `json:"v"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoTaggedArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoTaggedArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoTextsArgs has the arguments of [Client.EchoTexts].
 type EchoTextsArgs struct {
@@ -3917,19 +3537,10 @@ type EchoTextsArgs struct {
 	V []string `json:"v" snakepit:"array"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoTextsArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoTextsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoTimeArgs has the arguments of [Client.EchoTime].
 type EchoTimeArgs struct {
 	V values.Clock `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoTimeArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoTimedeltaArgs has the arguments of [Client.EchoTimedelta].
 type EchoTimedeltaArgs struct {
@@ -3949,57 +3560,30 @@ type EchoTimesArgs struct {
 	V []time.Time `json:"v" snakepit:"array"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoTimesArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoTimesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoTreeArgs has the arguments of [Client.EchoTree].
 type EchoTreeArgs struct {
 	V Tree `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoTreeArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoTupleArgs has the arguments of [Client.EchoTuple].
 type EchoTupleArgs struct {
 	V []int `json:"v"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoTupleArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoTupleArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoTupleKeysArgs has the arguments of [Client.EchoTupleKeys].
 type EchoTupleKeysArgs struct {
 	V map[StrIntTuple]bool `json:"v"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoTupleKeysArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoTupleKeysArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoTypeVarArgs has the arguments of [Client.EchoTypeVar].
 type EchoTypeVarArgs struct {
 	V string `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoTypeVarArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoTypedDictArgs has the arguments of [Client.EchoTypedDict].
 type EchoTypedDictArgs struct {
 	V Options `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoTypedDictArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoUnionArgs has the arguments of [Client.EchoUnion].
 type EchoUnionArgs struct {
@@ -4007,24 +3591,15 @@ type EchoUnionArgs struct {
 	V any `json:"v" snakepit:"required"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoUnionArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoUUIDArgs has the arguments of [Client.EchoUUID].
 type EchoUUIDArgs struct {
 	V values.UUID `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoUUIDArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoValidatedArgs has the arguments of [Client.EchoValidated].
 type EchoValidatedArgs struct {
 	V string `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoValidatedArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // EchoVectorArgs has the arguments of [Client.EchoVector].
 type EchoVectorArgs struct {
@@ -4032,48 +3607,27 @@ type EchoVectorArgs struct {
 	V []float32 `json:"v" snakepit:"array"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v EchoVectorArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoVectorArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EchoZoneArgs has the arguments of [Client.EchoZone].
 type EchoZoneArgs struct {
 	// zoneinfo.ZoneInfo
 	V string `json:"v"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EchoZoneArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // EmbedArgs has the arguments of [Client.Embed].
 type EmbedArgs struct {
 	Text string `json:"text"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *EmbedArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // FirstPixelsArgs has the arguments of [Client.FirstPixels].
 type FirstPixelsArgs struct {
 	V []any `json:"v" snakepit:"image"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v FirstPixelsArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *FirstPixelsArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // FromTextArgs has the arguments of [Client.FromText].
 type FromTextArgs struct {
 	// hints.Slug
 	V string `json:"v"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *FromTextArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // SpeechTurnType is named after the place where the tools use it.
 type SpeechTurnType string
@@ -4151,17 +3705,11 @@ type Agenda struct {
 	FirstItem *string `json:"first_item,omitzero" snakepit:"alias=firstItem"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *Agenda) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // Ticket is the class Ticket.
 type Ticket struct {
 	ID       *int `json:"_id,omitzero" snakepit:"name=id"`
 	External *int `json:"id,omitzero" snakepit:"alias=external&name=external"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *Ticket) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // Meeting is the class Meeting.
 type Meeting struct {
@@ -4175,19 +3723,10 @@ type Meeting struct {
 	Ticket    *Ticket          `json:"ticket,omitzero"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v Meeting) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *Meeting) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // Seat is the class Seat.
 type Seat struct {
 	RowNumber *int `json:"row_number,omitzero" snakepit:"alias=row"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *Seat) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // MinutesArgs has the arguments of [Client.Minutes].
 type MinutesArgs struct {
@@ -4196,24 +3735,15 @@ type MinutesArgs struct {
 	MaxWords *int    `json:"maxWords,omitzero" snakepit:"alias=max_words"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *MinutesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // ScoreArgs has the arguments of [Client.Score].
 type ScoreArgs struct {
 	Text string `json:"text"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *ScoreArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // SubmitMinutesArgs has the arguments of [Client.SubmitMinutes].
 type SubmitMinutesArgs struct {
 	Meeting Meeting `json:"meeting"`
 }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *SubmitMinutesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 // UnpackedMode is named after the place where the tools use it.
 type UnpackedMode string
@@ -4238,19 +3768,10 @@ type UnpackedArgs struct {
 	Mode *UnpackedMode `json:"mode,omitzero"`
 }
 
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *UnpackedArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 // ZerosArgs has the arguments of [Client.Zeros].
 type ZerosArgs struct {
 	Shape []int `json:"shape"`
 }
-
-// MarshalJSON writes the JSON that Python has for this type.
-func (v ZerosArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *ZerosArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
 
 func (c *Client) options(opts []snakepit.CallOption, more ...snakepit.CallOption) []snakepit.CallOption {
 	return slices.Concat(c.opts, opts, more)

@@ -62,12 +62,6 @@ type AreSamplesArgs struct {
 	Table values.Arrow `json:"table"`
 }
 
-// MarshalJSON writes the JSON that Python has for this type.
-func (v AreSamplesArgs) MarshalJSON() ([]byte, error) { return values.MarshalStruct(v) }
-
-// UnmarshalJSON reads the JSON that a tool takes for this type. Errors: invalid_arguments.
-func (v *AreSamplesArgs) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(text, v) }
-
 func (c *Client) options(opts []snakepit.CallOption, more ...snakepit.CallOption) []snakepit.CallOption {
 	return slices.Concat(c.opts, opts, more)
 }
