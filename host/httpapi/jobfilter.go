@@ -73,7 +73,7 @@ func listRequestOf(query url.Values) (jobwire.Request, error) {
 	if state != "" && !slices.Contains(jobwire.StateNames(), state) {
 		return jobwire.Request{}, web.Refusal(http.StatusBadRequest, "state in the query must be one of %s", strings.Join(jobwire.StateNames(), ", "))
 	}
-	if !slices.Contains([]string{"", "true", "false"}, query.Get("total")) {
+	if query.Has("total") && !slices.Contains([]string{"true", "false"}, query.Get("total")) {
 		return jobwire.Request{}, web.Refusal(http.StatusBadRequest, "total in the query must be true or false")
 	}
 	limit, err := numberIn(query, "limit")
@@ -87,7 +87,7 @@ func listRequestOf(query url.Values) (jobwire.Request, error) {
 }
 
 func timeIn(query url.Values, name string) (micros int64, _ error) {
-	if query.Get(name) == "" {
+	if !query.Has(name) {
 		return 0, nil
 	}
 	t, err := time.Parse(time.RFC3339, query.Get(name))

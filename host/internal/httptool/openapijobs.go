@@ -91,7 +91,7 @@ func jobFilter() []object {
 func changeJobs(name, summary string) object {
 	count := object{"type": "object", "required": []string{"jobs"}, "properties": object{"jobs": described("integer", "How many jobs were changed.")}}
 	return object{
-		"operationId": "snakepit." + name, "tags": []string{"jobs"}, "summary": summary + " The filter can't be empty.", "parameters": jobFilter(),
+		"operationId": "snakepit." + name, "tags": []string{"jobs"}, "summary": summary + " It needs at least one filter, and each with a value.", "parameters": jobFilter(),
 		"responses": object{"200": object{"description": "They are changed.", "content": object{typeJSON: object{"schema": count}}}, "default": problemResponse()},
 	}
 }
