@@ -33,6 +33,18 @@ def test_key_fills_one_field(sent, got) -> None:
         assert (made.id, made.event) == got
 
 
+class Day(BaseModel):
+    id: int = 0
+    first_event: Event = Field(alias="firstEvent")
+
+
+def test_key_that_could_fill_two_fields_is_refused() -> None:
+    assert take(Day, {"first_event": {"id": 1, "event": 5}}).first_event.event == 5
+    assert take(Day, {"id": 3, "first_event": {"user_id": 1, "id": 5}}).first_event.id == 1
+    for sent in {"firstEvent": {"id": 1, "event": 5}}, {"first_event": {"id": 5}}:
+        assert "use only aliases, or only names" in str(refusal(Day, sent))
+
+
 def from_hex(value):
     return bytes.fromhex(value) if isinstance(value, str) else value
 

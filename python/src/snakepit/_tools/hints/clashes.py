@@ -1,7 +1,7 @@
 """Models in which one field's name is another field's alias.
 
 Callers may use a field's name beside its alias, so such a key would fill both fields. The other
-keys of the value show which of the two the caller means.
+keys of the value show which of the two the caller means. If they don't, the value is refused.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from snakepit._tools.hints.containers import Map
 from snakepit._tools.hints.coreschema import Core, inside
+from snakepit._tools.hints.node import Misfit
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -22,6 +23,8 @@ class Clashes:
 
     def __init__(self, schema: Core) -> None:
         self._clashing: set[object] = set()
+        self._fields: list[tuple[object, set[object]]] = []
+        """The name and the aliases of each field whose name is another field's alias."""
         self._names: set[object] = set()
         self._only_names: set[object] = set()
         self._only_aliases: set[object] = set()
@@ -29,6 +32,7 @@ class Clashes:
         for keys in _classes_in(schema):
             read = set().union(*keys.values())
             clashing = {name for name in keys if name in read and name not in keys[name]}
+            self._fields += ((name, keys[name]) for name in clashing)
             self._clashing |= clashing
             self._names |= keys.keys()
             self._only_names |= keys.keys() - read
@@ -39,14 +43,27 @@ class Clashes:
 
     def options_for(self, node: Node, value: Any) -> dict[str, bool | None]:
         """Gives the options of validate_python with which no key fills two fields."""
-        given = set(_keys_in(node, value))
+        maps = list(_keys_of_maps_in(node, value))
+        given = set().union(*(keys for _, keys in maps))
         if given.isdisjoint(self._clashing):
             return {}
         if given.isdisjoint(self._only_names):
             return {"by_name": None}  # each class's own config decides
         if given <= self._names - self._only_aliases and given & self._names_beside_clash:
             return {"by_alias": False}
+        for kind, keys in maps:
+            self._refuse_double_use(kind, keys)
         return {}
+
+    def _refuse_double_use(self, kind: Node, keys: set[object]) -> None:
+        """A field without its alias is filled by its name, which another field reads too."""
+        for name, aliases in self._fields:
+            is_own_field = any(type(key) is str and kind.reads_key(key) for key in aliases)
+            if is_own_field and name in keys and keys.isdisjoint(aliases):
+                raise Misfit(
+                    f"has the key {name!r}, which is one field's name and another's alias, "
+                    "among keys of both kinds; use only aliases, or only names"
+                )
 
 
 def _classes_in(schema: Core) -> Iterator[dict[object, set[object]]]:
@@ -67,8 +84,8 @@ def _keys_of(alias: str | list[Any]) -> set[object]:
     return {path[0] for path in paths if len(path) == 1}
 
 
-def _keys_in(root: Node, whole: Any) -> Iterator[object]:
-    """Gives the keys of the maps that stand for classes, and not those of a caller's own data."""
+def _keys_of_maps_in(root: Node, whole: Any) -> Iterator[tuple[Node, set[object]]]:
+    """Gives the node and the keys of each map that stands for a class, not for a caller's data."""
     left, seen = [(root, whole)], set()
     while left:
         node, value = left.pop()
@@ -80,5 +97,5 @@ def _keys_in(root: Node, whole: Any) -> Iterator[object]:
             part = node.part_at(key)
             if part is not None:
                 left.append((part, item))
-            if type(key) is str and node.reads_key(key) and not isinstance(node, Map):
-                yield key
+        if isinstance(value, dict) and not isinstance(node, Map):
+            yield node, {key for key in value if type(key) is str and node.reads_key(key)}
