@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,9 +37,7 @@ func (h Host) String() string {
 	return text
 }
 
-// Running lists the hosts with a socket that this user runs on this machine, by data directory. Where a user
-// has no runtime directory, the run folder is in the data directory unless that has too long a path. Such a host
-// isn't listed.
+// Running lists the hosts with a socket that this user runs on this machine, by data directory.
 func Running(getenv func(string) string) []Host {
 	var all []Host
 	var seen []fs.FileInfo // TMPDIR may lead to a short parent
@@ -73,7 +72,21 @@ func runBases(getenv func(string) string) []string {
 	if uid == "0" {
 		all = append(all, "/run/snakepit")
 	}
-	return all
+	return append(all, basesInDataDirs()...)
+}
+
+// socketInDataDir matches the end of a line of /proc/net/unix, which is a socket's path.
+var socketInDataDir = regexp.MustCompile(`(?m) (/.*/run)/[0-9a-f]{8}/` + regexp.QuoteMeta(SocketFile) + `$`)
+
+// basesInDataDirs returns the parents of run folders that lie in data directories, as they do for a user without a
+// runtime directory. Only Linux lists its sockets.
+func basesInDataDirs() (all []string) {
+	table, _ := os.ReadFile("/proc/net/unix") // without the table, no such host is found
+	for _, match := range socketInDataDir.FindAllSubmatch(table, -1) {
+		all = append(all, string(match[1]))
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // IsPrivate reports whether a file is a folder of this user that no other user can open.
