@@ -29,7 +29,7 @@ func (p *program) deployCommand() *cobra.Command {
 	var rollback, remove bool
 	var cmd *cobra.Command
 	cmd = p.command(&cobra.Command{
-		Use:   "deploy FOLDER | --rollback [VERSION] | --remove [POOL...]",
+		Use:   "deploy FOLDER | FILE | --rollback [VERSION] | --remove [POOL...]",
 		Short: "Bring a folder's code and pools to all nodes",
 		Long: `Send a folder to the running host, and roll it out to all nodes of its cluster. The folder's
 snakepit.yaml describes the pools. Every node builds their environments and tries a worker. Then the
@@ -41,6 +41,8 @@ If it can't, the former version stays. It also stays if it has a pool with memor
 lacks, if sessions would lose calls because no node has room for their checkpoints, or if waiting jobs
 would lose their tool, lack one of its arguments or have an unknown one. With
 --protect-sessions=false, and in a rollback without that flag, each of these gives only a warning.
+
+A Python FILE stands for its uv project, or else its folder, with that file as the adapter.
 
 The folder replaces the folder that was deployed before. A deployed pool wins over the pool of the
 same name in a node's configuration, also after a restart, until --remove.
@@ -98,7 +100,7 @@ func (p *program) deployHistoryCommand() *cobra.Command {
 
 func (p *deployer) deployFolder(ctx context.Context, args []string) error {
 	if len(args) != 1 || args[0] == "" {
-		return output.Usagef("name one folder, as in `snakepit deploy .`")
+		return output.Usagef("name one folder or file, as in `snakepit deploy .`")
 	}
 	source, err := p.file(args[0])
 	if err != nil {

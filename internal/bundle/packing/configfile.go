@@ -1,8 +1,10 @@
 package packing
 
 import (
+	"cmp"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,33 +14,53 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// locate returns the absolute folder that source means, and the name of its configuration file. The
-// name is empty if the folder has none.
-func locate(source string) (dir, config string, err error) {
-	if source, err = filepath.Abs(source); err != nil {
-		return "", "", err
+// origin is what the argument of a deploy means.
+type origin struct {
+	dir     string // absolute
+	config  string // the name of the configuration file in dir; empty: there is none
+	adapter string // the Python file that was named, relative to dir; empty: none was
+}
+
+func locate(source string) (origin, error) {
+	source, err := filepath.Abs(source)
+	if err != nil {
+		return origin{}, err
 	}
 	st, err := os.Stat(source)
 	switch {
 	case err != nil:
-		return "", "", err
+		return origin{}, err
 	case st.IsDir():
-		return source, configIn(source), nil
+		return origin{dir: source, config: configIn(source)}, nil
 	case strings.HasSuffix(source, ".yaml"), strings.HasSuffix(source, ".yml"):
-		return filepath.Dir(source), filepath.Base(source), nil
+		return origin{dir: filepath.Dir(source), config: filepath.Base(source)}, nil
+	case strings.HasSuffix(source, ".py"):
+		return locateAround(source)
 	}
-	e := errdefs.New(errdefs.InvalidArguments, "%s is neither a folder nor a YAML file", source)
+	e := errdefs.New(errdefs.InvalidArguments, "%s is neither a folder, a YAML file nor a Python file", source)
 	e.Hint = "name the folder that has the code"
-	return "", "", e
+	return origin{}, e
+}
+
+// locateAround returns the uv project of a Python file, or else its folder.
+func locateAround(file string) (origin, error) {
+	dir := cmp.Or(uvproject.Around(filepath.Dir(file), "").Root, filepath.Dir(file))
+	if config := configIn(dir); config != "" {
+		e := errdefs.New(errdefs.InvalidArguments, "%s has a %s, whose settings a deploy of one file would drop", dir, config)
+		e.Hint = "deploy the folder"
+		return origin{}, e
+	}
+	adapter, err := filepath.Rel(dir, file)
+	return origin{dir: dir, adapter: filepath.ToSlash(adapter)}, err
 }
 
 // ConfigOf returns the path of the file that Scan takes as ConfigFile; empty: there is none.
 func ConfigOf(source string) string {
-	dir, name, err := locate(source)
-	if err != nil || name == "" {
+	from, err := locate(source)
+	if err != nil || from.config == "" {
 		return ""
 	}
-	return filepath.Join(dir, name)
+	return filepath.Join(from.dir, from.config)
 }
 
 func configIn(dir string) string {
@@ -50,25 +72,42 @@ func configIn(dir string) string {
 	return ""
 }
 
-// readConfig returns the bundle's ConfigFile. A folder with a single Python file needs none of its own.
-func (f *Folder) readConfig(name string) ([]byte, error) {
-	if name != "" {
-		file, err := f.resolve(name, filepath.Join(f.root, name))
+// readConfig returns the bundle's ConfigFile. A folder needs none of its own if its adapter was named, or is its only Python file.
+func (f *Folder) readConfig(from origin) ([]byte, error) {
+	if from.config != "" {
+		file, err := f.resolve(from.config, filepath.Join(f.root, from.config))
 		if err != nil {
 			return nil, err
 		}
 		return os.ReadFile(file)
 	}
+	if from.adapter != "" {
+		return f.assumeConfig(from.adapter)
+	}
 	if scripts := f.scripts(); len(scripts) == 1 {
-		f.Assumed = append([]string{fmt.Sprintf("adapter: %q", scripts[0])}, f.packageKnobs()...)
-		return []byte(strings.Join(f.Assumed, "\n") + "\n"), nil
+		return f.assumeConfig(scripts[0])
 	}
 	e := errdefs.New(errdefs.InvalidArguments, "%s has no %s that says which code to run", f.root, bundle.ConfigFile)
-	e.Hint = "write one with a line like `adapter: tools.py`"
+	e.Hint = "name the file, as in `snakepit deploy tools.py`, or write one with a line like `adapter: tools.py`"
 	if i := slices.IndexFunc(f.LeftOut, func(name string) bool { return strings.HasSuffix(name, ".py") }); i >= 0 {
 		e.Hint += fmt.Sprintf("; an ignore file leaves %q out, and a line `!*.py` in %s takes it in", f.LeftOut[i], bundle.IgnoreFile)
 	}
 	return nil, e
+}
+
+func (f *Folder) assumeConfig(adapter string) ([]byte, error) {
+	if !f.has(adapter) {
+		e := errdefs.New(errdefs.InvalidArguments, "an ignore file leaves %q out", adapter)
+		e.Hint = "take it in with a line `!NAME` in " + bundle.IgnoreFile
+		return nil, e
+	}
+	f.Assumed = append([]string{fmt.Sprintf("adapter: %q", adapter)}, f.packageKnobs(adapter)...)
+	return []byte(strings.Join(f.Assumed, "\n") + "\n"), nil
+}
+
+// has reports whether the bundle has a file.
+func (f *Folder) has(name string) bool {
+	return slices.ContainsFunc(f.entries, func(e entry) bool { return e.name == name && !e.mode.IsDir() })
 }
 
 // UVProjectAbove returns the folder with the uv.lock that covers this folder's code, if the bundle can't have that lock.
@@ -80,11 +119,11 @@ func (f *Folder) UVProjectAbove() string {
 }
 
 // packageKnobs returns the lines of a configuration that name the folder's lists of packages.
-func (f *Folder) packageKnobs() (lines []string) {
-	has := func(name string) bool {
-		return slices.ContainsFunc(f.entries, func(e entry) bool { return e.name == name && !e.mode.IsDir() })
+func (f *Folder) packageKnobs(adapter string) (lines []string) {
+	if path.Dir(adapter) != "." {
+		return nil // the nodes find its uv project, which may be one member of a workspace
 	}
-	requirements, project := bundle.ListsAmong(f.root, has)
+	requirements, project := bundle.ListsAmong(f.root, f.has)
 	if requirements != "" {
 		lines = append(lines, "requirements: "+filepath.Base(requirements))
 	}

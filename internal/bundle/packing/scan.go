@@ -42,7 +42,7 @@ type visit struct {
 	ignores ignores
 }
 
-// Scan lists a folder. source is the folder, or a YAML file in it that takes the place of ConfigFile.
+// Scan lists a folder. source is the folder, a YAML file in it that takes the place of ConfigFile, or the adapter's Python file.
 func Scan(source string) (*Folder, error) {
 	f, err := scan(source)
 	if err != nil && errdefs.ReasonOf(err) == "" {
@@ -71,15 +71,15 @@ func (f *Folder) All(yield func(name, source string) bool) {
 func (f *Folder) Size() int64 { return f.tally.Size() }
 
 func scan(source string) (*Folder, error) {
-	dir, config, err := locate(source)
+	from, err := locate(source)
 	if err != nil {
 		return nil, err
 	}
 	f := &Folder{Files: 1}
-	if err := f.listAll(dir, config); err != nil {
+	if err := f.listAll(from.dir, from.config); err != nil {
 		return nil, err
 	}
-	if f.config, err = f.readConfig(config); err != nil {
+	if f.config, err = f.readConfig(from); err != nil {
 		return nil, err
 	}
 	return f, f.tally.Add(bundle.ConfigFile, int64(len(f.config)))
