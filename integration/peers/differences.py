@@ -40,19 +40,13 @@ ARGUMENTS = [
     ),
     Row("NaN for a `Decimal`", "takes it", "refuses it", "refuses it"),
     Row("an unknown argument", "refuses it", "ignores it", SAME),
-    Row(
-        "an unknown key of a dataclass or a `TypedDict`",
-        "refuses it",
-        "ignores it",
-        "ignores it",
-    ),
-    Row(
-        "the text of a date for a strict model", "takes it", "refuses it", "refuses it"
-    ),
+    Row("an unknown key of a dataclass or a `TypedDict`", "refuses it", "ignores it", "ignores it"),
+    Row("the text of a date for a strict model", "takes it", "refuses it", "refuses it"),
     Row(
         "a field's own name beside its alias",
         "takes both, whatever the model's config. A key that is one field's alias and "
-        "another's name is the alias among aliases, the name among names, and refused among both",
+        "another's name is the alias among aliases, the name among names, "
+        "and refused among both",
         "takes only the alias, unless the model sets `populate_by_name`",
         "as FastAPI",
     ),

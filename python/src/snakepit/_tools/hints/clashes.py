@@ -60,10 +60,11 @@ class Clashes:
         for name, aliases in self._fields:
             is_own_field = any(type(key) is str and kind.reads_key(key) for key in aliases)
             if is_own_field and name in keys and keys.isdisjoint(aliases):
-                raise Misfit(
+                what = (
                     f"has the key {name!r}, which is one field's name and another's alias, "
                     "among keys of both kinds; use only aliases, or only names"
                 )
+                raise Misfit(what)
 
 
 def _classes_in(schema: Core) -> Iterator[dict[object, set[object]]]:
