@@ -33,6 +33,14 @@ def test_key_fills_one_field(sent, got) -> None:
         assert (made.id, made.event) == got
 
 
+def test_key_fills_one_field_of_a_model_that_takes_names() -> None:
+    class Lenient(Event, populate_by_name=True):
+        pass
+
+    made = take(Lenient, {"id": 5})
+    assert (made.id, made.event) == (None, 5)
+
+
 class Day(BaseModel):
     id: int = 0
     first_event: Event = Field(alias="firstEvent")
@@ -42,7 +50,7 @@ def test_key_that_could_fill_two_fields_is_refused() -> None:
     assert take(Day, {"first_event": {"id": 1, "event": 5}}).first_event.event == 5
     assert take(Day, {"id": 3, "first_event": {"user_id": 1, "id": 5}}).first_event.id == 1
     for sent in {"firstEvent": {"id": 1, "event": 5}}, {"first_event": {"id": 5}}:
-        assert "use only aliases, or only names" in str(refusal(Day, sent))
+        assert "use only aliases" in str(refusal(Day, sent))
 
 
 def from_hex(value):

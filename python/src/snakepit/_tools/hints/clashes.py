@@ -39,6 +39,9 @@ class Clashes:
             self._only_aliases |= read - keys.keys()
             if clashing:
                 self._names_beside_clash |= keys.keys() - read
+        self._has_class_without_aliases = any(
+            part.get("config", {}).get("validate_by_alias") is False for part in inside(schema)
+        )
         self.exist = bool(self._clashing)
 
     def options_for(self, node: Node, value: Any) -> dict[str, bool | None]:
@@ -48,7 +51,7 @@ class Clashes:
         if given.isdisjoint(self._clashing):
             return {}
         if given.isdisjoint(self._only_names):
-            return {"by_name": None}  # each class's own config decides
+            return {"by_name": None if self._has_class_without_aliases else False}
         if given <= self._names - self._only_aliases and given & self._names_beside_clash:
             return {"by_alias": False}
         for kind, keys in maps:
@@ -62,7 +65,7 @@ class Clashes:
             if is_own_field and name in keys and keys.isdisjoint(aliases):
                 what = (
                     f"has the key {name!r}, which is one field's name and another's alias, "
-                    "among keys of both kinds; use only aliases, or only names"
+                    "and the other keys don't show which; use only aliases"
                 )
                 raise Misfit(what)
 
