@@ -121,6 +121,14 @@ func TestDecodedInputMeansWhatItMeansToTheHTTPRoute(t *testing.T) {
 	}
 }
 
+func TestTimeWithoutAZoneIsRefusedAsSuch(t *testing.T) {
+	t.Parallel()
+	err := values.UnmarshalInput([]byte(`{"meeting":{"startedAt":"2026-03-01T10:00:00.5","chairName":null,"turns":[]}}`), new(hints.MinutesArgs))
+	if err == nil || !strings.Contains(err.Error(), "has no zone") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestFaultsOfAnInputAreBounded(t *testing.T) {
 	t.Parallel()
 	many := errdefs.FaultsOf(values.UnmarshalInput([]byte(`{"v":[`+strings.Repeat("1,", 99)+`1]}`), new(hints.EchoListArgs)))

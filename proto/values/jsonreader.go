@@ -93,6 +93,8 @@ func (r *jsonReader) value(text []byte, v reflect.Value) {
 		r.decode(text, v)
 	case t == reflect.TypeFor[time.Time]() && bytes.HasSuffix(text, []byte(`]"`)): // with the name of its zone
 		r.decode(slices.Concat([]byte(`{"$datetime":`), text, []byte("}")), v)
+	case t == reflect.TypeFor[time.Time]() && new(NaiveTime).UnmarshalText(bytes.Trim(text, `"`)) == nil:
+		r.refuse("", "the time has no zone; end it with Z, or with an offset such as +02:00")
 	case v.CanComplex():
 		var parts struct{ Real, Imag float64 }
 		r.unmarshal(text, &parts, "a complex number")
