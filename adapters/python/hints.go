@@ -5,12 +5,16 @@ import (
 
 	"github.com/snakepit-go/snakepit/adapters/python/venv"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/uvproject"
 )
 
 // hints explain the errors of a Python that can't run the SDK. Each has a command that
 // works as it stands. dir is the folder of relative names.
 func (p interpreter) hints(dir string) []driver.Hint {
 	missing := p.missing(dir)
+	if uvproject.IsUnlocked(dir) {
+		missing += ". A uv project only needs `uv lock`"
+	}
 	again := "`" + venv.Uninstall(p.path, "snakepit") + "`, then `" + installCommand(p.environment()) + "`"
 	noEditions := "the Python SDK is too old for editions: run `" + installCommand(p.environment()) + "`"
 	const needsThreads = "raise limit_processes or limit_memory: a worker needs about 20 threads of its own"

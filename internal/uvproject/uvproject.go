@@ -23,11 +23,10 @@ type Project struct {
 }
 
 // Around returns the project of the nearest pyproject.toml in or above the absolute folder code, if a uv.lock covers it.
-// The search ends with the folder top, unless that is empty. Another user's project above code doesn't count, as
-// in /tmp, since its build would run that user's code.
+// The search ends with the folder top, unless that is empty.
 func Around(code, top string) Project {
-	dir := nearest(code, top)
-	if dir == "" || dir != code && !files.SameOwner(code, filepath.Join(dir, projectFile)) {
+	dir := Enclosing(code, top)
+	if dir == "" {
 		return Project{}
 	}
 	if has(dir, LockFile) {
@@ -42,6 +41,19 @@ func Around(code, top string) Project {
 	}
 	return Project{}
 }
+
+// Enclosing returns the folder of the pyproject.toml that Around starts from, locked or not; empty: there is none. Another
+// user's project above code doesn't count, as in /tmp, since its build would run that user's code.
+func Enclosing(code, top string) string {
+	dir := nearest(code, top)
+	if dir != "" && dir != code && !files.SameOwner(code, filepath.Join(dir, projectFile)) {
+		return ""
+	}
+	return dir
+}
+
+// IsUnlocked reports whether a folder has a pyproject.toml, and no uv.lock covers it.
+func IsUnlocked(dir string) bool { return has(dir, projectFile) && Around(dir, "").Dir == "" }
 
 // nearest returns the first folder with a pyproject.toml on the way from dir up to top; empty: there is none.
 func nearest(dir, top string) string {

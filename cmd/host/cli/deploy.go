@@ -42,7 +42,7 @@ lacks, if sessions would lose calls because no node has room for their checkpoin
 would lose their tool, lack one of its arguments or have an unknown one. With
 --protect-sessions=false, and in a rollback without that flag, each of these gives only a warning.
 
-A Python FILE stands for its uv project, or else its folder, with that file as the adapter.
+A Python FILE stands for its project, or else its folder, with that file as the adapter.
 
 The folder replaces the folder that was deployed before. A deployed pool wins over the pool of the
 same name in a node's configuration, also after a restart, until --remove.

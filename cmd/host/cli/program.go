@@ -130,7 +130,8 @@ func (p *program) root() *cobra.Command {
 snakepit serve starts a host, which owns the workers. Most other commands talk to a running host.
 Name that host with --host, --data-dir or -c, or with SNAKEPIT_HOST or SNAKEPIT_CONFIG. Otherwise a
 command uses the host of the default data directory. If none runs there, a command that doesn't
-change the host itself, such as call, uses the only host that you run on this machine.
+change the host itself, such as call, uses the only host that you run on this machine. A call
+does so only if no host has ever used the default data directory, since that host may be restarting.
 snakepit help NAME explains a command, a knob or an error, and snakepit manual prints the guides.
 
 Results go to stdout, everything else to stderr. The exit code is 0 for success, 1 if the command

@@ -45,7 +45,9 @@ func (p *program) target() (string, error) {
 		return "", withHintOf(err, "choose one, as with "+flagFor(found.Others[0]))
 	case err != nil:
 		return "", noHost("%s", errdefs.Of(err).Message)
-	case found.Elsewhere && (!p.anyHost || meansAbsentHost):
+	case found.Elsewhere && meansAbsentHost:
+		return "", withHintOf(found.NotElsewhere(place), "a host has run here and may be restarting, so name the other host if you mean it: "+flagFor(found.Host))
+	case found.Elsewhere && !p.anyHost:
 		return "", withHintOf(found.NotElsewhere(place), "this command may change a host, so name that host if you mean it: "+flagFor(found.Host))
 	case found.Elsewhere:
 		p.found = &found.Host

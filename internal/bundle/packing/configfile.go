@@ -42,9 +42,17 @@ func locate(source string) (origin, error) {
 	return origin{}, e
 }
 
-// locateAround returns the uv project of a Python file, or else its folder.
+// projectAround returns the root of the workspace or the project that a folder lies in, or else that folder.
+func projectAround(folder string) string {
+	project := uvproject.Enclosing(folder, "")
+	if project != "" {
+		_, project = bundle.ListsIn(project) // settings of linters make no project
+	}
+	return cmp.Or(uvproject.Around(folder, "").Root, project, folder)
+}
+
 func locateAround(file string) (origin, error) {
-	dir := cmp.Or(uvproject.Around(filepath.Dir(file), "").Root, filepath.Dir(file))
+	dir := projectAround(filepath.Dir(file))
 	if config := configIn(dir); config != "" {
 		e := errdefs.New(errdefs.InvalidArguments, "%s has a %s, whose settings a deploy of one file would drop", dir, config)
 		e.Hint = "deploy the folder"
@@ -120,7 +128,7 @@ func (f *Folder) UVProjectAbove() string {
 
 // packageKnobs returns the lines of a configuration that name the folder's lists of packages.
 func (f *Folder) packageKnobs(adapter string) (lines []string) {
-	if path.Dir(adapter) != "." {
+	if path.Dir(adapter) != "." && f.has(uvproject.LockFile) {
 		return nil // the nodes find its uv project, which may be one member of a workspace
 	}
 	requirements, project := bundle.ListsAmong(f.root, f.has)

@@ -212,7 +212,8 @@ func TestNamedFileIsTheAdapterOfItsProjectOrFolder(t *testing.T) {
 	for source, want := range map[string]string{
 		folder(t, "second.py") + "/second.py":                                                      `adapter: "second.py"`,
 		folder(t, "pyproject.toml=[project]", "uv.lock", "src/notes/api.py") + "/src/notes/api.py": `adapter: "src/notes/api.py"`,
-		folder(t, "pyproject.toml=[project]", "src/notes/api.py") + "/src/notes/api.py":            `adapter: "api.py"`,
+		folder(t, "pyproject.toml=[project]", "src/notes/api.py") + "/src/notes/api.py":            `adapter: "src/notes/api.py", project: .`,
+		folder(t, "pyproject.toml=[tool.ruff]", "src/notes/api.py") + "/src/notes/api.py":          `adapter: "api.py"`,
 	} {
 		f, err := packing.Scan(source)
 		check(t, err)
