@@ -56,7 +56,7 @@ func (b *addressBook) note(id, address string) {
 	}
 	var members []string
 	for _, m := range b.machine.Members() {
-		if m.Status != StatusLeft {
+		if m.Status != fsm.StatusLeft {
 			members = append(members, m.ID)
 		}
 	}
@@ -170,7 +170,7 @@ func (b *addressBook) all(configured []raft.Server) []string {
 		add(b.address(id))
 	}
 	for _, m := range b.machine.Members() {
-		if m.Status != StatusLeft {
+		if m.Status != fsm.StatusLeft {
 			add(b.address(m.ID))
 		}
 	}

@@ -28,7 +28,7 @@ func (r *rig) backedUp() (backup []byte, epochs map[driver.SessionID]uint64) {
 	for i := range 10 {
 		s := r.open(r.names[i%3], fmt.Sprint("s", i))
 		epochs[s.ID] = s.Epoch
-		if _, err := r.nodes[r.names[i%3]].SetState(r.Context(), s.ID, s.Epoch, Change{Key: "k", Value: []byte(s.ID)}); err != nil {
+		if _, err := r.nodes[r.names[i%3]].SetState(r.Context(), s.ID, s.Epoch, driver.StateChange{Key: "k", Value: []byte(s.ID)}); err != nil {
 			r.Fatal(err)
 		}
 	}

@@ -117,7 +117,7 @@ func BenchmarkThreeNodes(b *testing.B) {
 			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "writes/s")
 		})
 	}
-	first, err := fsm.EncodeEntry(newUUID(), 1, []*snakepitv1.RegistryCommand{fsm.OpenSession(session(1), Owner{Node: newUUID(), Incarnation: 1 << 20}, 1)})
+	first, err := fsm.EncodeEntry(newUUID(), 1, []*snakepitv1.RegistryCommand{fsm.OpenSession(session(1), driver.Owner{Node: newUUID(), Incarnation: 1 << 20}, 1)})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -157,7 +157,7 @@ func BenchmarkFullRegistry(b *testing.B) {
 		if err := share(64, sessions, func(_, i int) error {
 			s, err := victim.OpenSession(b.Context(), driver.Session{ID: driver.SessionID(fmt.Sprint("s", i)), Pool: "ml"})
 			if err == nil {
-				_, err = victim.SetState(b.Context(), s.ID, s.Epoch, Change{Key: "k", Value: value})
+				_, err = victim.SetState(b.Context(), s.ID, s.Epoch, driver.StateChange{Key: "k", Value: value})
 			}
 			return err
 		}); err != nil {

@@ -31,7 +31,7 @@ type op struct {
 
 // client opens sessions and changes their state, on any node, until ctx ends.
 func (c *chaos) client(ctx context.Context, number int, dice *rand.Rand) {
-	seen := map[driver.SessionID]Value{}
+	seen := map[driver.SessionID]driver.StateValue{}
 	for i := 0; ctx.Err() == nil; i++ {
 		rest(ctx, dice, 5, 65)
 		n := c.running(c.names[dice.IntN(len(c.names))])
@@ -44,11 +44,11 @@ func (c *chaos) client(ctx context.Context, number int, dice *rand.Rand) {
 			c.openOn(ctx, n, driver.SessionID(fmt.Sprintf("extra-%d-%d", number, i)))
 			c.openOn(ctx, n, id)
 		case 1, 2:
-			c.write(ctx, number, n, op{session: id, kind: "put", value: value}, Change{Key: "k", Value: []byte(value)})
+			c.write(ctx, number, n, op{session: id, kind: "put", value: value}, driver.StateChange{Key: "k", Value: []byte(value)})
 		case 3:
 			old := seen[id]
 			c.write(ctx, number, n, op{session: id, kind: "swap", old: string(old.Bytes), value: value},
-				Change{Key: "k", Value: []byte(value), Compare: true, Expected: old.Version})
+				driver.StateChange{Key: "k", Value: []byte(value), Compare: true, Expected: old.Version})
 		default:
 			if v, ok := c.read(ctx, number, n, id); ok {
 				seen[id] = v
@@ -70,7 +70,7 @@ func (c *chaos) openOn(ctx context.Context, n *Node, id driver.SessionID) {
 }
 
 // write has a history of what it came to. What surely wasn't written has none.
-func (c *chaos) write(ctx context.Context, client int, n *Node, o op, change Change) {
+func (c *chaos) write(ctx context.Context, client int, n *Node, o op, change driver.StateChange) {
 	_, epoch, err := n.Owner(ctx, o.session)
 	if err != nil {
 		return
@@ -93,16 +93,16 @@ func (c *chaos) write(ctx context.Context, client int, n *Node, o op, change Cha
 	c.note(client, o, called)
 }
 
-func (c *chaos) read(ctx context.Context, client int, n *Node, id driver.SessionID) (v Value, ok bool) {
+func (c *chaos) read(ctx context.Context, client int, n *Node, id driver.SessionID) (v driver.StateValue, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	called := time.Now()
 	if n.Consistent(ctx) != nil {
-		return Value{}, false
+		return driver.StateValue{}, false
 	}
 	values, err := n.State(ctx, id)
 	if err != nil {
-		return Value{}, false
+		return driver.StateValue{}, false
 	}
 	c.note(client, op{session: id, kind: "read", value: string(values["k"].Bytes), result: "ok"}, called)
 	return values["k"], true

@@ -84,7 +84,7 @@ type chaos struct {
 	dead    []ghost
 	history []porcupine.Operation
 	acked   map[driver.SessionID]uint64 // epoch of an acknowledged opening
-	owner   map[string]Owner            // by session and epoch
+	owner   map[string]driver.Owner     // by session and epoch
 	epochs  map[string]uint64           // the last one seen, by start and session
 }
 
@@ -98,7 +98,7 @@ type ghost struct {
 
 func (c *chaos) run(t *testing.T) {
 	c.began = time.Now()
-	c.acked, c.owner, c.epochs = map[driver.SessionID]uint64{}, map[string]Owner{}, map[string]uint64{}
+	c.acked, c.owner, c.epochs = map[driver.SessionID]uint64{}, map[string]driver.Owner{}, map[string]uint64{}
 	c.rig = newRig(t, 3+2*c.dice.IntN(2))
 	if c.stalls {
 		c.stallAllowance = time.Second
@@ -254,7 +254,7 @@ func ownedOn(n *Node) []driver.SessionID {
 	l := n.Lease()
 	var mine []driver.SessionID
 	for _, s := range n.machine.Sessions() {
-		if s.Owner == (Owner{Node: n.ID(), Incarnation: l.Incarnation}) {
+		if s.Owner == (driver.Owner{Node: n.ID(), Incarnation: l.Incarnation}) {
 			mine = append(mine, s.ID)
 		}
 	}

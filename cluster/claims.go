@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -89,7 +90,7 @@ func (r *claimRegistry) Count() int {
 // Others implements replicated.ClaimReader.
 func (r *claimRegistry) Others() (ids []string) {
 	for _, m := range r.node.machine.Members() {
-		if m.ID != r.node.id && m.Status != StatusLeft {
+		if m.ID != r.node.id && m.Status != fsm.StatusLeft {
 			ids = append(ids, m.ID)
 		}
 	}

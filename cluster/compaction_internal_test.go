@@ -15,9 +15,9 @@ import (
 )
 
 // bigState is a state of 60 KiB that says which write it comes from.
-func bigState(write int) (all []Change) {
+func bigState(write int) (all []driver.StateChange) {
 	for k := range 15 {
-		all = append(all, Change{Key: fmt.Sprint("k", k), Value: bytes.Repeat([]byte{byte(write)}, 4000)})
+		all = append(all, driver.StateChange{Key: fmt.Sprint("k", k), Value: bytes.Repeat([]byte{byte(write)}, 4000)})
 	}
 	return all
 }

@@ -53,10 +53,10 @@ type Config struct {
 	OnLease func(Lease)
 	// OnOwner is told of each session that this node begins or ceases to own, from one
 	// goroutine; changes in quick succession may come as one.
-	OnOwner func(OwnerChange)
+	OnOwner func(driver.OwnerChange)
 	// OnEvents is told what has happened to the cluster since this node's start, from one
 	// goroutine; changes in quick succession come together. It mustn't close the node.
-	OnEvents func([]Event)
+	OnEvents func([]fsm.Event)
 	// RehomeAfter is how long the sessions of this node wait for the node while it's down, before
 	// other nodes get them. It's at most 24 h.
 	RehomeAfter time.Duration

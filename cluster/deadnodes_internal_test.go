@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -12,7 +13,7 @@ func removingDeadNodes(r *rig) { r.removeAfter = 5 * time.Second }
 
 // hasLeft reports whether the leader has a node as removed.
 func (r *rig) hasLeft(id string) bool {
-	return r.leader() != "" && r.nodes[r.leader()].Node.machine.Member(id).Status == StatusLeft
+	return r.leader() != "" && r.nodes[r.leader()].Node.machine.Member(id).Status == fsm.StatusLeft
 }
 
 func TestDeadNodesAreRemovedDownToThree(t *testing.T) {

@@ -33,7 +33,7 @@ func (r *rig) countUp(on string, s driver.Session, times int) {
 			r.Errorf("before write %d, %s reads %v, %v", i, on, got, err)
 			return
 		}
-		if _, err := r.nodes[on].SetState(r.Context(), s.ID, s.Epoch, Change{Key: "n", Value: []byte{byte(i)}}); err != nil {
+		if _, err := r.nodes[on].SetState(r.Context(), s.ID, s.Epoch, driver.StateChange{Key: "n", Value: []byte{byte(i)}}); err != nil {
 			r.Error(err)
 			return
 		}

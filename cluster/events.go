@@ -19,7 +19,7 @@ const (
 func (m *membership) tellEvents(ctx context.Context) {
 	var last formerLeader
 	for {
-		var events []Event
+		var events []fsm.Event
 		leader, changed := m.observer.leader()
 		if leader != "" && leader != last.id {
 			events = append(events, m.leaderChange(ctx, last, leader))
@@ -51,8 +51,8 @@ type formerLeader struct {
 
 // leaderChange returns the event that leader leads now. It first waits until it's known what became of
 // the former leader.
-func (m *membership) leaderChange(ctx context.Context, last formerLeader, leader string) Event {
-	e := Event{Kind: fsm.LeaderChanged, Node: last.id, To: leader}
+func (m *membership) leaderChange(ctx context.Context, last formerLeader, leader string) fsm.Event {
+	e := fsm.Event{Kind: fsm.LeaderChanged, Node: last.id, To: leader}
 	if last.id != "" {
 		e.Planned = m.awaitEnd(ctx, last)
 	}
@@ -77,9 +77,9 @@ func (m *membership) awaitEnd(ctx context.Context, last formerLeader) bool {
 			return true
 		case row == nil:
 			return false
-		case row.Status == StatusDown:
+		case row.Status == fsm.StatusDown:
 			return m.watch.HasStopped(row)
-		case row.Status != StatusUp: // it drains, pauses or has left
+		case row.Status != fsm.StatusUp: // it drains, pauses or has left
 			return true
 		}
 		select {

@@ -24,6 +24,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -191,7 +192,7 @@ func TestNodeThatWasCutOffOwnsNothingOld(t *testing.T) {
 		}
 		ctx, cancel := soon()
 		defer cancel()
-		_, err = node.SetState(ctx, "a", s.Epoch, Change{Key: "k"})
+		_, err = node.SetState(ctx, "a", s.Epoch, driver.StateChange{Key: "k"})
 		wantReason(r, err, errdefs.Fenced)
 		_, err = node.BindSession(ctx, "a", "w", s.Epoch)
 		wantReason(r, err, errdefs.Conflict)
@@ -412,29 +413,29 @@ func TestStateIsComparedFencedAndBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	set := func(epoch uint64, changes ...Change) (uint64, error) {
+	set := func(epoch uint64, changes ...driver.StateChange) (uint64, error) {
 		return n.SetState(t.Context(), "a", epoch, changes...)
 	}
-	first, err := set(s.Epoch, Change{Key: "k", Value: []byte("1"), Compare: true}, Change{Key: "empty"})
+	first, err := set(s.Epoch, driver.StateChange{Key: "k", Value: []byte("1"), Compare: true}, driver.StateChange{Key: "empty"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = set(s.Epoch, Change{Key: "k", Value: []byte("2"), Compare: true})
+	_, err = set(s.Epoch, driver.StateChange{Key: "k", Value: []byte("2"), Compare: true})
 	wantReason(t, err, errdefs.Conflict)
-	_, err = set(s.Epoch+1, Change{Key: "k"})
+	_, err = set(s.Epoch+1, driver.StateChange{Key: "k"})
 	wantReason(t, err, errdefs.Fenced)
-	if _, err = set(s.Epoch, Change{Key: "k", Value: []byte("2"), Compare: true, Expected: first}); err != nil {
+	if _, err = set(s.Epoch, driver.StateChange{Key: "k", Value: []byte("2"), Compare: true, Expected: first}); err != nil {
 		t.Error(err)
 	}
-	many := make([]Change, 0, 64)
+	many := make([]driver.StateChange, 0, 64)
 	for i := range 64 {
-		many = append(many, Change{Key: fmt.Sprint(i), Value: make([]byte, 900)})
+		many = append(many, driver.StateChange{Key: fmt.Sprint(i), Value: make([]byte, 900)})
 	}
 	_, err = set(s.Epoch, many...)
 	wantReason(t, err, errdefs.PayloadTooLarge)
-	_, err = set(s.Epoch, Change{Key: "k", Value: make([]byte, 4<<10+1)})
+	_, err = set(s.Epoch, driver.StateChange{Key: "k", Value: make([]byte, 4<<10+1)})
 	wantReason(t, err, errdefs.PayloadTooLarge)
-	if _, err = set(s.Epoch, Change{Key: "empty", Delete: true}); err != nil {
+	if _, err = set(s.Epoch, driver.StateChange{Key: "empty", Delete: true}); err != nil {
 		t.Error(err)
 	}
 	values, err := n.State(t.Context(), "a")
@@ -455,11 +456,11 @@ func TestSessionIsMovedByItsOwner(t *testing.T) {
 		s := r.open("n1", "a")
 		ctx, cancel := soon()
 		defer cancel()
-		version, err := r.nodes["n1"].SetState(ctx, "a", s.Epoch, Change{Key: "k", Value: []byte("v")})
+		version, err := r.nodes["n1"].SetState(ctx, "a", s.Epoch, driver.StateChange{Key: "k", Value: []byte("v")})
 		if err != nil {
 			r.Fatal(err)
 		}
-		to := Owner{Node: r.nodes["n2"].ID(), Incarnation: r.nodes["n2"].Lease().Incarnation}
+		to := driver.Owner{Node: r.nodes["n2"].ID(), Incarnation: r.nodes["n2"].Lease().Incarnation}
 		moved, err := r.nodes["n1"].MoveSession(ctx, "a", s.Epoch, to)
 		if err != nil || moved.Epoch <= s.Epoch {
 			r.Fatalf("%+v (%v)", moved, err)
@@ -567,8 +568,8 @@ func TestNodeThatDrainsKeepsItsSessionsAndGetsNone(t *testing.T) {
 		victim, drained := r.others(r.leader())[0], r.others(r.leader())[1]
 		kept := r.open(drained, "kept")
 		r.nodes[drained].SetDraining(true)
-		status := func() Status { return r.nodes[drained].Node.machine.Member(r.nodes[drained].ID()).Status }
-		r.eventually(time.Second, "it's known", func() bool { return status() == StatusDraining })
+		status := func() fsm.Status { return r.nodes[drained].Node.machine.Member(r.nodes[drained].ID()).Status }
+		r.eventually(time.Second, "it's known", func() bool { return status() == fsm.StatusDraining })
 		_, err := r.nodes[drained].OpenSession(r.Context(), driver.Session{ID: "new", Pool: "ml"})
 		wantReason(r, err, errdefs.Fenced)
 		for i := range 30 {
@@ -579,11 +580,11 @@ func TestNodeThatDrainsKeepsItsSessionsAndGetsNone(t *testing.T) {
 		if n := r.nodes[drained].ownedBy(); n != 1 {
 			r.Errorf("it owns %d", n)
 		}
-		if _, err := r.nodes[drained].SetState(r.Context(), "kept", kept.Epoch, Change{Key: "k"}); err != nil {
+		if _, err := r.nodes[drained].SetState(r.Context(), "kept", kept.Epoch, driver.StateChange{Key: "k"}); err != nil {
 			r.Error(err)
 		}
 		r.nodes[drained].SetDraining(false)
-		r.eventually(time.Second, "it's up again", func() bool { return status() == StatusUp })
+		r.eventually(time.Second, "it's up again", func() bool { return status() == fsm.StatusUp })
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 )
 
 // live is a host on fake workers whose registry is a node.
@@ -29,7 +30,7 @@ func startHostOn(tb testing.TB, n *cluster.Node, maxSessions int) *live {
 	echo := hosttest.Tool{Tool: driver.Tool{Name: "echo"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) { return c.Payload, nil }}
 	h, err := host.New(host.Config{
 		Node: "n1", Registry: n, MaxSessions: maxSessions, Launcher: &hosttest.Launcher{Tools: []hosttest.Tool{echo}},
-		Pools: []host.PoolConfig{{Name: "ml", Command: driver.Command{Path: "fake"}, Size: 3}},
+		Pools: []pool.Config{{Name: "ml", Command: driver.Command{Path: "fake"}, Size: 3}},
 	})
 	if err != nil {
 		tb.Fatal(err)

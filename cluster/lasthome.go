@@ -1,10 +1,13 @@
 package cluster
 
-import "github.com/snakepit-go/snakepit/host/driver"
+import (
+	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/host/driver"
+)
 
 // Moved lists the sessions that an owner has, or had when it was lost, by id. Sessions that
 // have lost another owner since are left out. It's read from memory.
-func (n *Node) Moved(from driver.Owner) []MovedSession { return n.machine.Moved(from) }
+func (n *Node) Moved(from driver.Owner) []fsm.MovedSession { return n.machine.Moved(from) }
 
 // Left implements driver.LeftRegistry.
 func (n *Node) Left(id driver.SessionID) driver.Left { return n.machine.LeftHome(id) }

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -28,7 +29,7 @@ func (n *Node) Lease() Lease {
 // registration is the present start as the registry has it, or had it last, and its lease.
 // It's read with each call.
 type registration struct {
-	self  Owner
+	self  driver.Owner
 	lease Lease
 }
 
@@ -182,7 +183,7 @@ func (m *membership) setLease(next Lease) {
 		return
 	}
 	if was := m.registration.Load(); next.Incarnation != 0 || was != nil {
-		self := Owner{Node: m.n.ID(), Incarnation: next.Incarnation}
+		self := driver.Owner{Node: m.n.ID(), Incarnation: next.Incarnation}
 		if next.Incarnation == 0 {
 			self = was.self
 		}

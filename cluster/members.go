@@ -32,7 +32,7 @@ type Overview struct {
 
 // MemberOverview is one node in an [Overview].
 type MemberOverview struct {
-	Member
+	fsm.Member
 
 	Voter    bool
 	Joined   bool // it's a member of Raft's configuration
@@ -187,9 +187,9 @@ func (n *Node) Voters() (ids []string) {
 }
 
 // Members returns all nodes that the registry has, sorted by id. They are read from memory.
-func (n *Node) Members() []Member {
+func (n *Node) Members() []fsm.Member {
 	rows := n.machine.Members()
-	all := make([]Member, 0, len(rows))
+	all := make([]fsm.Member, 0, len(rows))
 	for _, row := range rows {
 		m := *row
 		m.Nonce = ""

@@ -40,7 +40,7 @@ func TestThreeNodesShareOneRegistry(t *testing.T) {
 func TestNodeThatIsDeadAtOnceStopsNobody(t *testing.T) {
 	t.Parallel()
 	inBubble(t, 1, func(r *rig) {
-		dead := fsm.MemberToWire(Member{ID: newUUID(), Address: "nowhere:1", Nonce: "x", MinVersion: 1, MaxVersion: replicated.LatestRules})
+		dead := fsm.MemberToWire(fsm.Member{ID: newUUID(), Address: "nowhere:1", Nonce: "x", MinVersion: 1, MaxVersion: replicated.LatestRules})
 		ctx, cancel := soon()
 		defer cancel()
 		if err := join(ctx, r.nodes["n1"].Node, dead, ""); err != nil {
@@ -195,7 +195,7 @@ func TestCopyOfALiveNodeIsRefused(t *testing.T) {
 		defer cancel()
 		err := join(ctx, leader, fsm.MemberToWire(copied), leader.membership.cluster())
 		wantReason(r, err, errdefs.Exists)
-		taken := Member{ID: newUUID(), Address: "n3:1", Nonce: "x", MinVersion: 1, MaxVersion: replicated.LatestRules}
+		taken := fsm.Member{ID: newUUID(), Address: "n3:1", Nonce: "x", MinVersion: 1, MaxVersion: replicated.LatestRules}
 		wantReason(r, join(ctx, leader, fsm.MemberToWire(taken), ""), errdefs.Exists)
 		for _, s := range serversOf(leader.raft) {
 			if s.ID == raft.ServerID(copied.ID) && s.Address != "n3:1" {
@@ -211,7 +211,7 @@ func TestStrangersAreRefused(t *testing.T) {
 	inBubble(t, 1, func(r *rig) {
 		n := r.nodes["n1"].Node
 		n.membership.leading.Load().Token = "secret"
-		one := Member{ID: newUUID(), Address: "x:1", MinVersion: 1, MaxVersion: replicated.LatestRules}
+		one := fsm.Member{ID: newUUID(), Address: "x:1", MinVersion: 1, MaxVersion: replicated.LatestRules}
 		ctx, cancel := soon()
 		defer cancel()
 		wantReason(r, join(ctx, n, fsm.MemberToWire(one), ""), errdefs.PermissionDenied)
@@ -357,7 +357,7 @@ func TestNodeThatJoinsLateGetsASnapshot(t *testing.T) {
 		}
 		for i := range 50 {
 			s := r.open("n1", fmt.Sprint(i))
-			if _, err := n.SetState(r.Context(), s.ID, s.Epoch, Change{Key: "k", Value: []byte(s.ID)}); err != nil {
+			if _, err := n.SetState(r.Context(), s.ID, s.Epoch, driver.StateChange{Key: "k", Value: []byte(s.ID)}); err != nil {
 				r.Fatal(err)
 			}
 		}

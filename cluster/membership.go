@@ -284,9 +284,9 @@ func (n *Node) clusterID() string {
 }
 
 // selfMember is this node as it registers itself.
-func (m *membership) selfMember() Member {
+func (m *membership) selfMember() fsm.Member {
 	cfg := m.n.cfg
-	return Member{
+	return fsm.Member{
 		ID: m.n.ID(), Name: cfg.Node, Address: cfg.Transport.address(), API: cfg.API, Machine: cfg.Machine, Process: cfg.Process,
 		Nonce: m.nonce, MinVersion: 1, MaxVersion: cfg.MaxRules, RehomeAfter: cfg.RehomeAfter, LeaseLength: m.wantedLease(),
 	}

@@ -8,16 +8,16 @@ import (
 )
 
 // Owner implements driver.OwnerRegistry. It's read from memory.
-func (n *Node) Owner(ctx context.Context, id driver.SessionID) (owner Owner, epoch uint64, err error) {
+func (n *Node) Owner(ctx context.Context, id driver.SessionID) (owner driver.Owner, epoch uint64, err error) {
 	if err := n.check(ctx); err != nil {
-		return Owner{}, 0, err
+		return driver.Owner{}, 0, err
 	}
 	row, missing := n.machine.Session(id)
 	if missing != nil {
-		return Owner{}, 0, missing
+		return driver.Owner{}, 0, missing
 	}
 	if n.membership == nil {
-		return Owner{}, row.Epoch, nil
+		return driver.Owner{}, row.Epoch, nil
 	}
 	return row.Owner, row.Epoch, nil
 }
@@ -48,7 +48,7 @@ func (n *Node) SetDraining(on bool) {
 }
 
 // MoveSession implements driver.OwnerRegistry. The move is on disk when it returns.
-func (n *Node) MoveSession(ctx context.Context, id driver.SessionID, from uint64, to Owner) (driver.Session, error) {
+func (n *Node) MoveSession(ctx context.Context, id driver.SessionID, from uint64, to driver.Owner) (driver.Session, error) {
 	if err := validateSession(driver.Session{ID: id}); err != nil {
 		return driver.Session{}, err
 	}
@@ -80,14 +80,14 @@ func (m *membership) tellOwners(ctx context.Context) {
 	}
 }
 
-func (m *membership) ownerChange(id driver.SessionID) OwnerChange {
+func (m *membership) ownerChange(id driver.SessionID) driver.OwnerChange {
 	row, missing := m.n.machine.Session(id)
 	if missing != nil {
-		return OwnerChange{Session: driver.Session{ID: id}}
+		return driver.OwnerChange{Session: driver.Session{ID: id}}
 	}
 	self := m.n.machine.Member(m.n.ID())
-	mine := self != nil && self.Nonce == m.nonce && row.Owner == (Owner{Node: self.ID, Incarnation: self.Incarnation})
-	return OwnerChange{Session: m.n.callerCopy(row), Owner: row.Owner, Mine: mine}
+	mine := self != nil && self.Nonce == m.nonce && row.Owner == (driver.Owner{Node: self.ID, Incarnation: self.Incarnation})
+	return driver.OwnerChange{Session: m.n.callerCopy(row), Owner: row.Owner, Mine: mine}
 }
 
 // ExpireSession implements driver.ExpiryRegistry. The session is ended only while it has

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -22,6 +23,6 @@ func (n *Node) Pause(ctx context.Context, within time.Duration) error {
 	if err := n.check(ctx); err != nil || n.membership == nil {
 		return err
 	}
-	_, err := n.propose(ctx, fsm.PauseNode(Owner{Node: n.ID(), Incarnation: n.membership.incarnation()}, within))
+	_, err := n.propose(ctx, fsm.PauseNode(driver.Owner{Node: n.ID(), Incarnation: n.membership.incarnation()}, within))
 	return err
 }

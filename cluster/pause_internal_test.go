@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -76,7 +77,7 @@ func TestNodeThatPausesLosesNothing(t *testing.T) {
 			}
 			r.voters(3)
 			r.eventually(time.Second, "it's up", func() bool {
-				return r.nodes[victim].Node.machine.Member(r.nodes[victim].ID()).Status == StatusUp
+				return r.nodes[victim].Node.machine.Member(r.nodes[victim].ID()).Status == fsm.StatusUp
 			})
 			r.open(victim, "after-"+victim)
 		}
@@ -158,10 +159,10 @@ func TestNodeThatPausedAndGoesOnIsAsBefore(t *testing.T) {
 		s := r.homed(victim, "a")
 		ctx, cancel := context.WithTimeout(r.Context(), time.Hour)
 		defer cancel()
-		is := func(want Status) func() bool {
+		is := func(want fsm.Status) func() bool {
 			return func() bool { return n.Node.machine.Member(n.ID()).Status == want }
 		}
-		if err := n.Pause(ctx, 10*time.Second); err != nil || !is(StatusPausing)() {
+		if err := n.Pause(ctx, 10*time.Second); err != nil || !is(fsm.StatusPausing)() {
 			r.Fatal(err)
 		}
 		_, err := n.OpenSession(ctx, driver.Session{ID: "new", Pool: "ml"})
@@ -170,20 +171,20 @@ func TestNodeThatPausedAndGoesOnIsAsBefore(t *testing.T) {
 			r.Errorf("it gets new sessions: %v (%v)", counted(got), err)
 		}
 		time.Sleep(5 * time.Second)
-		if !n.Lease().Valid(n.membership.clock.Now()) || !is(StatusPausing)() {
+		if !n.Lease().Valid(n.membership.clock.Now()) || !is(fsm.StatusPausing)() {
 			r.Error("it hasn't ended yet, and has no lease")
 		}
-		if err := n.Pause(ctx, 0); err != nil || !is(StatusUp)() {
+		if err := n.Pause(ctx, 0); err != nil || !is(fsm.StatusUp)() {
 			r.Fatal(err)
 		}
 		if err := n.Pause(ctx, 3*time.Second); err != nil {
 			r.Fatal(err)
 		}
 		time.Sleep(2 * time.Second)
-		if !is(StatusPausing)() {
+		if !is(fsm.StatusPausing)() {
 			r.Error("it was up too soon")
 		}
-		r.eventually(2*time.Second, "it's up, since it never ended", is(StatusUp))
+		r.eventually(2*time.Second, "it's up, since it never ended", is(fsm.StatusUp))
 		if now, err := n.Session(ctx, "a"); err != nil || now.Epoch != s.Epoch || now.Owner != s.Owner {
 			r.Errorf("it was %+v and is %+v (%v)", s, now, err)
 		}
@@ -259,7 +260,7 @@ func TestLocalSessionStaysOnItsNodeWhileThatIsAMember(t *testing.T) {
 		if mine, err := r.nodes[victim].Session(r.Context(), "a"); err != nil || holds || mine.Owner.Node != self.Node {
 			r.Errorf("its node doesn't know that it's its own: %+v, %+v (%v)", mine, self, err)
 		}
-		_, err := r.nodes[victim].SetState(r.Context(), "a", s.Epoch, Change{Key: "k", Value: []byte("v")})
+		_, err := r.nodes[victim].SetState(r.Context(), "a", s.Epoch, driver.StateChange{Key: "k", Value: []byte("v")})
 		wantReason(r, err, errdefs.NoQuorum)
 		r.net.isolate(victim, r.names, false)
 		r.kept(victim, s)

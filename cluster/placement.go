@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/cluster/leader"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -13,13 +15,13 @@ import (
 // Self implements driver.OwnerRegistry. A host that isn't one of several nodes has the empty owner,
 // and always holds its lease. A node that has lost its lease keeps its owner until it's registered
 // anew: its local sessions ([driver.AvailabilityLocal]) are still its own, by the node's id.
-func (n *Node) Self() (self Owner, holds bool) {
+func (n *Node) Self() (self driver.Owner, holds bool) {
 	if n.membership == nil {
-		return Owner{}, true
+		return driver.Owner{}, true
 	}
 	s := n.membership.registration.Load()
 	if s == nil {
-		return Owner{}, false
+		return driver.Owner{}, false
 	}
 	return s.self, s.lease.Valid(n.cfg.Clock.Now())
 }
@@ -28,7 +30,7 @@ func (n *Node) Self() (self Owner, holds bool) {
 // sessions, and fewer where there's less room. The room is taken until that node's next renewal. Place
 // asks the leader, and waits up to 2 s until there is a leader. A host that isn't one of several nodes
 // gets no owners. Errors: no_quorum; deadline; cancelled.
-func (n *Node) Place(ctx context.Context, pool string, sessions int) ([]Owner, error) {
+func (n *Node) Place(ctx context.Context, pool string, sessions int) ([]driver.Owner, error) {
 	if err := n.check(ctx); err != nil || n.membership == nil || sessions <= 0 {
 		return nil, err
 	}
@@ -54,10 +56,10 @@ func (n *Node) Place(ctx context.Context, pool string, sessions int) ([]Owner, e
 }
 
 // OtherOwners implements driver.OwnerLister.
-func (n *Node) OtherOwners() (all []Owner) {
+func (n *Node) OtherOwners() (all []driver.Owner) {
 	for _, m := range n.machine.Members() {
-		if m.Status == StatusUp && m.ID != n.ID() {
-			all = append(all, Owner{Node: m.ID, Incarnation: m.Incarnation})
+		if m.Status == fsm.StatusUp && m.ID != n.ID() {
+			all = append(all, driver.Owner{Node: m.ID, Incarnation: m.Incarnation})
 		}
 	}
 	return all
@@ -78,13 +80,13 @@ func (n *Node) HasFullStore(node string) bool {
 
 // spreadPlaces gives one owner for each session, and takes the nodes in turn. So the sessions are
 // spread too when the caller uses only the first few owners.
-func spreadPlaces(places []*snakepitv1.NodePlace) []Owner {
-	var all []Owner
+func spreadPlaces(places []*snakepitv1.NodePlace) []driver.Owner {
+	var all []driver.Owner
 	for round := uint32(0); ; round++ {
 		before := len(all)
 		for _, p := range places {
 			if round < p.GetSessions() {
-				all = append(all, Owner{Node: p.GetId(), Incarnation: p.GetIncarnation()})
+				all = append(all, driver.Owner{Node: p.GetId(), Incarnation: p.GetIncarnation()})
 			}
 		}
 		if len(all) == before || len(all) >= leader.MaxPlaces {

@@ -10,7 +10,7 @@ import (
 )
 
 // counted is how many sessions each node gets.
-func counted(owners []Owner) map[string]int {
+func counted(owners []driver.Owner) map[string]int {
 	all := map[string]int{}
 	for _, o := range owners {
 		all[o.Node]++
@@ -103,7 +103,7 @@ func TestNodeKnowsItself(t *testing.T) {
 	t.Parallel()
 	inBubble(t, 3, func(r *rig) {
 		n := r.nodes["n2"]
-		if self, holds := n.Self(); !holds || self != (Owner{Node: n.ID(), Incarnation: n.Lease().Incarnation}) {
+		if self, holds := n.Self(); !holds || self != (driver.Owner{Node: n.ID(), Incarnation: n.Lease().Incarnation}) {
 			r.Errorf("it's %+v, holds %t", self, holds)
 		}
 		s := r.open("n2", "a")
@@ -132,18 +132,18 @@ func TestSoleHostIsNobodyAndOwnsAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer n.Close()
-	if self, holds := n.Self(); !holds || self != (Owner{}) {
+	if self, holds := n.Self(); !holds || self != (driver.Owner{}) {
 		t.Errorf("it's %+v, holds %t", self, holds)
 	}
 	owner, epoch, err := n.Owner(t.Context(), "a")
-	if err != nil || owner != (Owner{}) || epoch == 0 {
+	if err != nil || owner != (driver.Owner{}) || epoch == 0 {
 		t.Errorf("owner %+v at %d (%v)", owner, epoch, err)
 	}
-	if s, err := n.Session(t.Context(), "a"); err != nil || s.Owner != (Owner{}) {
+	if s, err := n.Session(t.Context(), "a"); err != nil || s.Owner != (driver.Owner{}) {
 		t.Errorf("session %+v (%v)", s, err)
 	}
 	s, err := n.OpenSession(t.Context(), driver.Session{ID: "b"})
-	if err != nil || s.Owner != (Owner{}) {
+	if err != nil || s.Owner != (driver.Owner{}) {
 		t.Errorf("session %+v (%v)", s, err)
 	}
 	if got, err := n.Place(t.Context(), "ml", 5); err != nil || got != nil {

@@ -84,7 +84,7 @@ func (s *stand) many(n int, id func(i int) string) []error {
 	errs := make(chan error, n)
 	for i := range n {
 		go func() {
-			_, err := s.propose(s.Context(), fsm.OpenSession(sampleSession(id(i)), Owner{}, 1000))
+			_, err := s.propose(s.Context(), fsm.OpenSession(sampleSession(id(i)), driver.Owner{}, 1000))
 			errs <- err
 		}()
 		synctest.Wait() // so that they come in this order
@@ -138,7 +138,7 @@ func TestEntriesAreBounded(t *testing.T) {
 			go func() {
 				large := sampleSession(fmt.Sprint(i))
 				large.Metadata = map[string]string{"k": big}
-				_, err := s.propose(s.Context(), fsm.OpenSession(large, Owner{}, 1000))
+				_, err := s.propose(s.Context(), fsm.OpenSession(large, driver.Owner{}, 1000))
 				errs <- err
 			}()
 		}
@@ -154,7 +154,7 @@ func TestEntriesAreBounded(t *testing.T) {
 		}
 		huge := sampleSession("huge")
 		huge.Metadata = map[string]string{"k": strings.Repeat("x", fsm.MaxEntry)}
-		if _, err := s.propose(s.Context(), fsm.OpenSession(huge, Owner{}, 1000)); errdefs.ReasonOf(err) != errdefs.PayloadTooLarge {
+		if _, err := s.propose(s.Context(), fsm.OpenSession(huge, driver.Owner{}, 1000)); errdefs.ReasonOf(err) != errdefs.PayloadTooLarge {
 			s.Errorf("a command larger than an entry: %v", err)
 		}
 	})
@@ -170,7 +170,7 @@ func TestEntryWhoseFateIsUnknownIsProposedAgainAndRunOnce(t *testing.T) {
 			}
 			return nil
 		}
-		o, err := s.propose(s.Context(), fsm.OpenSession(sampleSession("a"), Owner{}, 10))
+		o, err := s.propose(s.Context(), fsm.OpenSession(sampleSession("a"), driver.Owner{}, 10))
 		if err != nil || o.Session.Epoch != 1 {
 			s.Errorf("outcome %+v (%v)", o, err)
 		}
@@ -200,7 +200,7 @@ func TestWriteWithoutALeaderFailsSoon(t *testing.T) {
 			inStand(t, func(s *stand) {
 				s.before = func([]byte) error { return tt.raft }
 				began := time.Now()
-				_, err := s.propose(s.Context(), fsm.OpenSession(sampleSession("a"), Owner{}, 10))
+				_, err := s.propose(s.Context(), fsm.OpenSession(sampleSession("a"), driver.Owner{}, 10))
 				if got := errdefs.ReasonOf(err); err == nil || got != tt.want {
 					s.Errorf("%v, want %s", err, tt.want)
 				}
@@ -221,7 +221,7 @@ func TestCallerWhoLeavesIsToldWhetherItIsUnderWay(t *testing.T) {
 			go func() {
 				ctx, cancel := context.WithTimeout(s.Context(), after)
 				defer cancel()
-				_, err := s.propose(ctx, fsm.OpenSession(sampleSession(id), Owner{}, 10))
+				_, err := s.propose(ctx, fsm.OpenSession(sampleSession(id), driver.Owner{}, 10))
 				out <- err
 			}()
 			synctest.Wait()

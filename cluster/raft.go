@@ -233,7 +233,7 @@ func (n *Node) raiseLevel(ctx context.Context, term uint64) error {
 	known := n.cfg.MaxRules
 	level, cluster := n.machine.Level()
 	for _, row := range n.machine.Members() {
-		if row.Status != StatusLeft {
+		if row.Status != fsm.StatusLeft {
 			known = min(known, row.MaxVersion)
 		}
 	}

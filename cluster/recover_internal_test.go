@@ -28,7 +28,7 @@ func (r *rig) survived() (before driver.Session, done Recovered) {
 	r.voters(3)
 	before = r.open("n2", "a")
 	r.open("n1", "b")
-	if _, err := r.nodes["n2"].SetState(r.Context(), "a", before.Epoch, Change{Key: "k", Value: []byte("v")}); err != nil {
+	if _, err := r.nodes["n2"].SetState(r.Context(), "a", before.Epoch, driver.StateChange{Key: "k", Value: []byte("v")}); err != nil {
 		r.Fatal(err)
 	}
 	_, err := Recover(r.nodes["n1"].dir)

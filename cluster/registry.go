@@ -131,9 +131,9 @@ func (n *Node) ClaimProcess(ctx context.Context, p driver.ProcessRecord) (driver
 
 // processOwner returns the owner that goes into the records of this node's processes. Rules before
 // version 3 have no such field.
-func (n *Node) processOwner() Owner {
+func (n *Node) processOwner() driver.Owner {
 	if level, _ := n.machine.Level(); n.membership == nil || level < 3 {
-		return Owner{}
+		return driver.Owner{}
 	}
 	self, _ := n.Self()
 	return self
@@ -193,17 +193,17 @@ func (n *Node) propose(ctx context.Context, c *snakepitv1.RegistryCommand) (fsm.
 }
 
 // ownerUnderLease is this node as the owner of a new session. It fails without a lease.
-func (n *Node) ownerUnderLease() (Owner, error) {
+func (n *Node) ownerUnderLease() (driver.Owner, error) {
 	if n.membership == nil {
-		return Owner{}, nil
+		return driver.Owner{}, nil
 	}
 	l := n.Lease()
 	if !l.Valid(n.cfg.Clock.Now()) {
 		e := errdefs.New(errdefs.Fenced, "this node has no lease, and so owns no sessions")
 		e.Hint = "it gets one once it reaches a leader"
-		return Owner{}, e
+		return driver.Owner{}, e
 	}
-	return Owner{Node: n.ID(), Incarnation: l.Incarnation}, nil
+	return driver.Owner{Node: n.ID(), Incarnation: l.Incarnation}, nil
 }
 
 func validateSession(s driver.Session) error {
@@ -231,7 +231,7 @@ func (n *Node) callerCopy(s *fsm.Session) driver.Session {
 	c := s.Session
 	c.Metadata = maps.Clone(c.Metadata)
 	if n.membership == nil {
-		c.Owner = Owner{}
+		c.Owner = driver.Owner{}
 	}
 	return c
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -35,7 +36,7 @@ func (m *membership) watchForRemoval(ctx context.Context) {
 // askIfRemoved returns node_removed if another node says so. A renewal without an incarnation grants nothing.
 func (m *membership) askIfRemoved(ctx context.Context) error {
 	for _, other := range m.n.machine.Members() {
-		if other.ID == m.n.ID() || other.Status == StatusLeft {
+		if other.ID == m.n.ID() || other.Status == fsm.StatusLeft {
 			continue
 		}
 		bounded, cancel := context.WithTimeout(ctx, m.n.timing.scale(askWait))

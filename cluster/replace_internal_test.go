@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -24,7 +25,7 @@ func TestHostThatLostItsDiskTakesItsOwnPlace(t *testing.T) {
 			r.Errorf("it took %s", took)
 		}
 		r.voters(3)
-		if row := r.nodes[r.leader()].Node.machine.Member(former); row == nil || row.Status != StatusLeft {
+		if row := r.nodes[r.leader()].Node.machine.Member(former); row == nil || row.Status != fsm.StatusLeft {
 			r.Errorf("its former self is %+v", row)
 		}
 		r.eventually(5*time.Second, "its session has an owner", func() bool {

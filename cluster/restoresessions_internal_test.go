@@ -15,7 +15,7 @@ func (r *rig) backupOf(sessions int) (backup []byte, last driver.Session) {
 	r.Helper()
 	for i := range sessions {
 		last = r.open("n1", fmt.Sprint(i))
-		if _, err := r.nodes["n1"].SetState(r.Context(), last.ID, last.Epoch, Change{Key: "k", Value: make([]byte, 4<<10)}); err != nil {
+		if _, err := r.nodes["n1"].SetState(r.Context(), last.ID, last.Epoch, driver.StateChange{Key: "k", Value: make([]byte, 4<<10)}); err != nil {
 			r.Fatal(err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -49,7 +50,7 @@ type rigNode struct {
 	mu     sync.Mutex // guards all below
 	owned  map[driver.SessionID]uint64
 	leases []Lease                   // that it was told of
-	events []Event                   // that it was told of
+	events []fsm.Event               // that it was told of
 	first  time.Time                 // when it was told of the first one of its start
 	told   time.Time                 // when it was told of a session that it owns
 	gone   func(driver.Process) bool // nil: that's never known
@@ -141,13 +142,13 @@ func (n *rigNode) leased(l Lease) {
 	}
 }
 
-func (n *rigNode) happened(events []Event) {
+func (n *rigNode) happened(events []fsm.Event) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.events = append(n.events, events...)
 }
 
-func (n *rigNode) owns(c OwnerChange) {
+func (n *rigNode) owns(c driver.OwnerChange) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if c.Mine {

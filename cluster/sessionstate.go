@@ -10,7 +10,7 @@ import (
 
 // State gives a session's state: its keys, values and versions. It's read from
 // memory, and the values must not be changed.
-func (n *Node) State(ctx context.Context, id driver.SessionID) (map[string]Value, error) {
+func (n *Node) State(ctx context.Context, id driver.SessionID) (map[string]driver.StateValue, error) {
 	if err := n.check(ctx); err != nil {
 		return nil, err
 	}
@@ -26,7 +26,7 @@ func (n *Node) State(ctx context.Context, id driver.SessionID) (map[string]Value
 // owns the session. A state has at most 64 keys and 64 KiB. Errors: fenced when the session has
 // another epoch; conflict when a key has another version; payload_too_large; invalid_arguments for no
 // change, or keys that can't be used; session_not_found; session_expired; those of a write.
-func (n *Node) SetState(ctx context.Context, id driver.SessionID, epoch uint64, changes ...Change) (version uint64, err error) {
+func (n *Node) SetState(ctx context.Context, id driver.SessionID, epoch uint64, changes ...driver.StateChange) (version uint64, err error) {
 	if err := validateSession(driver.Session{ID: id}); err != nil {
 		return 0, err
 	}

@@ -22,7 +22,7 @@ func (n *Node) PublishTools(ctx context.Context, tools []driver.OfferedTool) err
 	if err := n.check(ctx); err != nil || n.membership == nil {
 		return err
 	}
-	self := Owner{Node: n.ID(), Incarnation: n.membership.incarnation()}
+	self := driver.Owner{Node: n.ID(), Incarnation: n.membership.incarnation()}
 	sums := make([]fsm.Sum, 0, len(pieces))
 	for _, content := range pieces {
 		sums = append(sums, sha256.Sum256(content))

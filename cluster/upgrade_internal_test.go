@@ -69,7 +69,7 @@ func oldWrites(r *rig, on string, round int) {
 	if err != nil {
 		r.Fatalf("open on %s: %v", on, err)
 	}
-	if _, err := n.SetState(ctx, s.ID, s.Epoch, Change{Key: "k", Value: []byte("v")}); err != nil {
+	if _, err := n.SetState(ctx, s.ID, s.Epoch, driver.StateChange{Key: "k", Value: []byte("v")}); err != nil {
 		r.Errorf("state on %s: %v", on, err)
 	}
 	if s, err = n.BindSession(ctx, s.ID, "w1", s.Epoch); err != nil {

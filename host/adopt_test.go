@@ -33,12 +33,12 @@ func bubbleOfHeirs(t *testing.T, wait time.Duration, test func(h *heirs)) {
 			return
 		}
 		launcher = l
-		c.Adopt = func(ctx context.Context, from host.Owner) []host.Survivor {
+		c.Adopt = func(ctx context.Context, from driver.Owner) []driver.Survivor {
 			h.asked.Add(1)
 			if from.Node != "n1" || wait < 0 {
 				return nil
 			}
-			if slowly(wait)(ctx, host.Spec{}) != nil {
+			if slowly(wait)(ctx, driver.Spec{}) != nil {
 				return nil // those that there were are ended
 			}
 			launcher.Inherit(h.rigs["n1"].launcher)
@@ -60,7 +60,7 @@ func (h *heirs) die() {
 	}
 }
 
-func (h *heirs) rehome(id host.SessionID, to string) {
+func (h *heirs) rehome(id driver.SessionID, to string) {
 	h.Helper()
 	if _, err := h.cluster.Rehome(h.Context(), id, h.members[to]); err != nil {
 		h.Fatal(err)
@@ -68,7 +68,7 @@ func (h *heirs) rehome(id host.SessionID, to string) {
 }
 
 // home is that of session a.
-func (h *heirs) home() host.WorkerID {
+func (h *heirs) home() driver.WorkerID {
 	h.Helper()
 	s, err := h.members["n2"].Session(h.Context(), "a")
 	if err != nil {
@@ -99,7 +99,7 @@ func TestSessionGoesOnWithAnAdoptedWorker(t *testing.T) {
 		if h.asked.Load() != 1 {
 			h.Errorf("it was adopted from %d times", h.asked.Load())
 		}
-		for _, id := range []host.SessionID{"a", "b"} {
+		for _, id := range []driver.SessionID{"a", "b"} {
 			if err := heir.CloseSession(h.Context(), id); err != nil {
 				h.Fatal(err)
 			}
@@ -149,11 +149,11 @@ func TestRequestForAResultFollowsASessionThatIsTakenBack(t *testing.T) {
 	for name, told := range map[string]bool{"the engine is told": true, "the hold ends first": false} {
 		t.Run(name, func(t *testing.T) {
 			bubbleOfHeirs(t, time.Minute, func(h *heirs) {
-				call := host.Request{Tool: "echo", Session: "a", CallID: "first", Named: true}
+				call := driver.Request{Tool: "echo", Session: "a", CallID: "first", Named: true}
 				h.rigs["n1"].must(call)
 				h.rehome("a", "n2")
 				if !told {
-					h.members["n2"].OnOwner = func(host.OwnerChange) {}
+					h.members["n2"].OnOwner = func(driver.OwnerChange) {}
 				}
 				after(h.T, time.Second, func() { h.move("a", "n1") })
 				call.Tool = driver.Result
@@ -175,7 +175,7 @@ func TestWorkerThatDoesNotAnswerInTimeIsGoneBeforeItsSessionsAreRestored(t *test
 		was := h.home()
 		h.die()
 		const dies = 100 * time.Millisecond
-		heir.launcher.OnReattach = func(ctx context.Context, _ host.Spec) error {
+		heir.launcher.OnReattach = func(ctx context.Context, _ driver.Spec) error {
 			<-ctx.Done()
 			time.Sleep(dies)
 			return ctx.Err()
@@ -212,7 +212,7 @@ func TestSessionDoesNotWaitForAnAdoptedWorkerThatIsRefused(t *testing.T) {
 		h.opened("a", "n1")
 		was := h.home()
 		h.die()
-		h.rigs["n2"].launcher.OnReattach = func(context.Context, host.Spec) error { return errors.New("it doesn't answer") }
+		h.rigs["n2"].launcher.OnReattach = func(context.Context, driver.Spec) error { return errors.New("it doesn't answer") }
 		h.rehome("a", "n2")
 		if took := timed(func() { h.rigs["n2"].inSession("a") }); took > 0 || h.home() == was {
 			h.Errorf("it took %s, and its home is %s", took, h.home())
@@ -280,7 +280,7 @@ func TestRestartedNodeBindsSessionsToTheirLastHomes(t *testing.T) {
 
 // stuck has the workers that n2 adopts never answer.
 func (h *heirs) stuck() {
-	h.rigs["n2"].launcher.OnReattach = func(ctx context.Context, _ host.Spec) error {
+	h.rigs["n2"].launcher.OnReattach = func(ctx context.Context, _ driver.Spec) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
@@ -379,9 +379,9 @@ type behind struct {
 	asked atomic.Bool
 }
 
-func (b *behind) Session(ctx context.Context, id host.SessionID) (host.Session, error) {
+func (b *behind) Session(ctx context.Context, id driver.SessionID) (driver.Session, error) {
 	if id == "a" && b.asked.CompareAndSwap(false, true) {
-		return host.Session{}, errdefs.New(errdefs.SessionNotFound, "no session %q", id)
+		return driver.Session{}, errdefs.New(errdefs.SessionNotFound, "no session %q", id)
 	}
 	return b.Node.Session(ctx, id)
 }
@@ -394,8 +394,8 @@ func TestCallThatFindsItsSessionOnOpeningWaitsForTheAdoption(t *testing.T) {
 		if id == "n2" {
 			n, _ := c.Registry.(*hosttest.Node)
 			c.Registry = &behind{Node: n}
-			c.Adopt = func(ctx context.Context, _ host.Owner) []host.Survivor {
-				_ = slowly(100*time.Millisecond)(ctx, host.Spec{})
+			c.Adopt = func(ctx context.Context, _ driver.Owner) []driver.Survivor {
+				_ = slowly(100*time.Millisecond)(ctx, driver.Spec{})
 				return nil
 			}
 		}
@@ -406,7 +406,7 @@ func TestCallThatFindsItsSessionOnOpeningWaitsForTheAdoption(t *testing.T) {
 		h.members["n2"].OnOwner = nil
 		h.rehome("a", "n2")
 		if took := timed(func() {
-			c := h.rigs["n2"].open(host.Request{Tool: "echo", Session: "a"})
+			c := h.rigs["n2"].open(driver.Request{Tool: "echo", Session: "a"})
 			defer c.Close()
 			if _, err := c.Recv(h.Context()); err != nil || !c.Home() {
 				h.Errorf("it ran at home: %t (%v)", c.Home(), err)
@@ -420,9 +420,9 @@ func TestCallThatFindsItsSessionOnOpeningWaitsForTheAdoption(t *testing.T) {
 // busy is a node whose writes take long once a session has lost its owner.
 type busy struct{ *hosttest.Node }
 
-func (b busy) BindSession(ctx context.Context, id host.SessionID, home host.WorkerID, from uint64) (host.Session, error) {
-	if err := slowly(2*time.Second)(ctx, host.Spec{}); err != nil {
-		return host.Session{}, err
+func (b busy) BindSession(ctx context.Context, id driver.SessionID, home driver.WorkerID, from uint64) (driver.Session, error) {
+	if err := slowly(2*time.Second)(ctx, driver.Spec{}); err != nil {
+		return driver.Session{}, err
 	}
 	return b.Node.BindSession(ctx, id, home, from)
 }
@@ -440,7 +440,7 @@ func TestSessionGoesOnAlthoughTheRegistryIsBusy(t *testing.T) {
 		launcher = l
 		n, _ := c.Registry.(*hosttest.Node)
 		c.Registry = busy{n}
-		c.Adopt = func(context.Context, host.Owner) []host.Survivor {
+		c.Adopt = func(context.Context, driver.Owner) []driver.Survivor {
 			launcher.Inherit(lost)
 			return launcher.Survivors()
 		}

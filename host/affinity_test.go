@@ -10,12 +10,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // opened opens a session and gives its home.
-func (r *rig) opened(req host.Request) host.WorkerID {
+func (r *rig) opened(req driver.Request) driver.WorkerID {
 	r.Helper()
 	req.Tool = "echo"
 	c := r.open(req)
@@ -27,11 +29,11 @@ func (r *rig) opened(req host.Request) host.WorkerID {
 }
 
 // occupyAlone has a worker run a call of ten seconds; the other ones stay free.
-func (r *rig) occupyAlone(w host.WorkerID) {
+func (r *rig) occupyAlone(w driver.WorkerID) {
 	r.Helper()
 	var others []*host.Call
 	for {
-		c := r.open(host.Request{Tool: "busy"})
+		c := r.open(driver.Request{Tool: "busy"})
 		if c.Worker() == w {
 			r.Cleanup(c.Close)
 			break
@@ -46,10 +48,10 @@ func (r *rig) occupyAlone(w host.WorkerID) {
 
 func TestStrictCallWaitsForItsHomeAlone(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].QueueTimeout = time.Minute }, func(r *rig) {
-		home := r.opened(host.Request{Session: "s", Affinity: host.AffinityStrictQueue})
+		home := r.opened(driver.Request{Session: "s", Affinity: driver.AffinityStrictQueue})
 		r.occupyAlone(home)
 		took := timed(func() {
-			c := r.open(host.Request{Tool: "echo", Session: "s"})
+			c := r.open(driver.Request{Tool: "echo", Session: "s"})
 			defer c.Close()
 			if c.Worker() != home || !c.Home() {
 				r.Errorf("ran on %s, home %t; want %s", c.Worker(), c.Home(), home)
@@ -63,10 +65,10 @@ func TestStrictCallWaitsForItsHomeAlone(t *testing.T) {
 
 func TestStrictCallWaitsForNoLongerThanTheQueueTimeout(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		home := r.opened(host.Request{Session: "s", Affinity: host.AffinityStrictQueue})
+		home := r.opened(driver.Request{Session: "s", Affinity: driver.AffinityStrictQueue})
 		r.occupyAlone(home)
 		took := timed(func() {
-			e := r.fails(host.Request{Tool: "echo", Session: "s"}, errdefs.QueueTimeout)
+			e := r.fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.QueueTimeout)
 			if !strings.Contains(e.Message, string(home)) {
 				r.Errorf("message %q doesn't name the home", e.Message)
 			}
@@ -79,10 +81,10 @@ func TestStrictCallWaitsForNoLongerThanTheQueueTimeout(t *testing.T) {
 
 func TestFailFastCallFailsAtOnceWhileItsHomeIsBusy(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		home := r.opened(host.Request{Session: "s", Affinity: host.AffinityStrictFailFast})
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		home := r.opened(driver.Request{Session: "s", Affinity: driver.AffinityStrictFailFast})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		r.occupyAlone(home)
-		took := timed(func() { r.wantRan(r.fails(host.Request{Tool: "echo", Session: "s"}, errdefs.WorkerBusy), false) })
+		took := timed(func() { r.wantRan(r.fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.WorkerBusy), false) })
 		if took != 0 {
 			r.Errorf("took %s", took)
 		}
@@ -91,9 +93,9 @@ func TestFailFastCallFailsAtOnceWhileItsHomeIsBusy(t *testing.T) {
 
 func TestFailFastCallFailsAtOnceWhileItsSessionRunsAnother(t *testing.T) {
 	inBubble(t, func(_ *host.Config, l *hosttest.Launcher) { l.Slots = 2 }, func(r *rig) {
-		r.opened(host.Request{Session: "s", Affinity: host.AffinityStrictFailFast})
-		r.start(r.Context(), host.Request{Tool: "work", Session: "s"})
-		took := timed(func() { r.fails(host.Request{Tool: "echo", Session: "s"}, errdefs.WorkerBusy) })
+		r.opened(driver.Request{Session: "s", Affinity: driver.AffinityStrictFailFast})
+		r.start(r.Context(), driver.Request{Tool: "work", Session: "s"})
+		took := timed(func() { r.fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.WorkerBusy) })
 		if took != 0 {
 			r.Errorf("took %s", took)
 		}
@@ -103,13 +105,13 @@ func TestFailFastCallFailsAtOnceWhileItsSessionRunsAnother(t *testing.T) {
 func TestStrictSessionIsUnavailableOnceItsHomeIsGoneUntilItIsClosed(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
-		home := r.opened(host.Request{Session: "s", Affinity: host.AffinityStrictQueue})
+		home := r.opened(driver.Request{Session: "s", Affinity: driver.AffinityStrictQueue})
 		r.launcher.Worker(home).Crash()
 		time.Sleep(time.Second)
 		_ = s.counts()
 		for range 2 {
 			took := timed(func() {
-				r.wantRan(r.fails(host.Request{Tool: "echo", Session: "s"}, errdefs.SessionWorkerUnavailable), false)
+				r.wantRan(r.fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.SessionWorkerUnavailable), false)
 			})
 			if took != 0 {
 				r.Errorf("took %s", took)
@@ -119,17 +121,17 @@ func TestStrictSessionIsUnavailableOnceItsHomeIsGoneUntilItIsClosed(t *testing.T
 		if err := r.CloseSession(r.Context(), "s"); err != nil {
 			r.Fatal(err)
 		}
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 	})
 }
 
 func TestCallsThatWaitForAHomeAreToldAtOnceThatItIsGone(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].QueueTimeout = time.Minute }, func(r *rig) {
-		home := r.opened(host.Request{Session: "s", Affinity: host.AffinityStrictQueue, Concurrent: true})
+		home := r.opened(driver.Request{Session: "s", Affinity: driver.AffinityStrictQueue, Concurrent: true})
 		r.occupyAlone(home)
 		waiting := []<-chan error{}
 		for range 3 {
-			waiting = append(waiting, r.start(r.Context(), host.Request{Tool: "echo", Session: "s"}))
+			waiting = append(waiting, r.start(r.Context(), driver.Request{Tool: "echo", Session: "s"}))
 		}
 		took := timed(func() {
 			r.launcher.Worker(home).Crash()
@@ -148,25 +150,25 @@ func TestCallsThatWaitForAHomeAreToldAtOnceThatItIsGone(t *testing.T) {
 
 func TestCallMayBeStricterThanItsSessionAndNotWeaker(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		home := r.opened(host.Request{Session: "hint"})
-		r.opened(host.Request{Session: "strict", Affinity: host.AffinityStrictQueue})
-		r.fails(host.Request{Tool: "echo", Session: "strict", Affinity: host.AffinityHint}, errdefs.InvalidArguments)
-		r.must(host.Request{Tool: "echo", Session: "strict", Affinity: host.AffinityStrictFailFast})
+		home := r.opened(driver.Request{Session: "hint"})
+		r.opened(driver.Request{Session: "strict", Affinity: driver.AffinityStrictQueue})
+		r.fails(driver.Request{Tool: "echo", Session: "strict", Affinity: driver.AffinityHint}, errdefs.InvalidArguments)
+		r.must(driver.Request{Tool: "echo", Session: "strict", Affinity: driver.AffinityStrictFailFast})
 		r.occupyAlone(home)
-		r.fails(host.Request{Tool: "echo", Session: "hint", Affinity: host.AffinityStrictFailFast}, errdefs.WorkerBusy)
-		r.must(host.Request{Tool: "echo", Session: "hint"})
+		r.fails(driver.Request{Tool: "echo", Session: "hint", Affinity: driver.AffinityStrictFailFast}, errdefs.WorkerBusy)
+		r.must(driver.Request{Tool: "echo", Session: "hint"})
 	})
 }
 
 func TestSessionsHaveThePoolsAffinityUnlessTheirFirstCallNamesOne(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Affinity = host.AffinityStrictQueue }, func(r *rig) {
-		r.opened(host.Request{Session: "a"})
-		r.opened(host.Request{Session: "b", Affinity: host.AffinityHint, Concurrent: true})
+	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Affinity = driver.AffinityStrictQueue }, func(r *rig) {
+		r.opened(driver.Request{Session: "a"})
+		r.opened(driver.Request{Session: "b", Affinity: driver.AffinityHint, Concurrent: true})
 		list, err := r.Sessions(r.Context())
 		if err != nil {
 			r.Fatal(err)
 		}
-		if list[0].Affinity != host.AffinityStrictQueue || list[0].Concurrent || list[1].Affinity != host.AffinityHint || !list[1].Concurrent {
+		if list[0].Affinity != driver.AffinityStrictQueue || list[0].Concurrent || list[1].Affinity != driver.AffinityHint || !list[1].Concurrent {
 			r.Errorf("recorded %+v", list)
 		}
 	})
@@ -175,7 +177,7 @@ func TestSessionsHaveThePoolsAffinityUnlessTheirFirstCallNamesOne(t *testing.T) 
 func TestStrictSessionThatNothingReachedOpensElsewhere(t *testing.T) {
 	first := true
 	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnStart = func(w *hosttest.Worker, _ host.Invocation) error {
+		l.OnStart = func(w *hosttest.Worker, _ driver.Invocation) error {
 			if first {
 				first = false
 				return errdefs.New(errdefs.WorkerCrashed, "worker %s is gone", w.Spec.Worker)
@@ -184,12 +186,12 @@ func TestStrictSessionThatNothingReachedOpensElsewhere(t *testing.T) {
 		}
 	}
 	inBubble(t, change, func(r *rig) {
-		home := r.opened(host.Request{Session: "s", Affinity: host.AffinityStrictQueue})
+		home := r.opened(driver.Request{Session: "s", Affinity: driver.AffinityStrictQueue})
 		list, _ := r.Sessions(r.Context())
 		if list[0].Home != home {
 			r.Errorf("home %s, ran on %s", list[0].Home, home)
 		}
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 	})
 }
 
@@ -197,18 +199,18 @@ func TestStrictSessionThatNothingReachedOpensElsewhere(t *testing.T) {
 // flow gets its turn, whichever kind floods.
 func TestPinnedAndSharedCallsShareAWorker(t *testing.T) {
 	var s starts
-	inBubble(t, quick(&s, func(c *host.PoolConfig) { c.Size = 1 }), func(r *rig) {
-		r.opened(host.Request{Session: "p", Affinity: host.AffinityStrictQueue, Concurrent: true})
-		all := []<-chan error{r.start(r.Context(), host.Request{Tool: "work", Payload: []byte("work")})}
-		add := func(n int, req host.Request) {
+	inBubble(t, quick(&s, func(c *pool.Config) { c.Size = 1 }), func(r *rig) {
+		r.opened(driver.Request{Session: "p", Affinity: driver.AffinityStrictQueue, Concurrent: true})
+		all := []<-chan error{r.start(r.Context(), driver.Request{Tool: "work", Payload: []byte("work")})}
+		add := func(n int, req driver.Request) {
 			for range n {
 				req.Tool = "quick"
 				all = append(all, r.start(r.Context(), req))
 			}
 		}
-		add(4, host.Request{Session: "p", Payload: []byte("p")})
-		add(3, host.Request{Caller: "a", Payload: []byte("a")})
-		add(3, host.Request{Caller: "b", Payload: []byte("b")})
+		add(4, driver.Request{Session: "p", Payload: []byte("p")})
+		add(3, driver.Request{Caller: "a", Payload: []byte("a")})
+		add(3, driver.Request{Caller: "b", Payload: []byte("b")})
 		for _, done := range all {
 			if err := <-done; err != nil {
 				r.Error(err)
@@ -222,13 +224,13 @@ func TestPinnedAndSharedCallsShareAWorker(t *testing.T) {
 
 func TestPinnedCallsOfAHigherClassDoNotStarveOthers(t *testing.T) {
 	var s starts
-	inBubble(t, quick(&s, func(c *host.PoolConfig) { c.Size = 1 }), func(r *rig) {
-		r.opened(host.Request{Session: "p", Affinity: host.AffinityStrictQueue, Concurrent: true})
-		all := []<-chan error{r.start(r.Context(), host.Request{Tool: "work", Payload: []byte("work")})}
+	inBubble(t, quick(&s, func(c *pool.Config) { c.Size = 1 }), func(r *rig) {
+		r.opened(driver.Request{Session: "p", Affinity: driver.AffinityStrictQueue, Concurrent: true})
+		all := []<-chan error{r.start(r.Context(), driver.Request{Tool: "work", Payload: []byte("work")})}
 		for range 40 {
-			all = append(all, r.start(r.Context(), host.Request{Tool: "quick", Session: "p", Payload: []byte("p"), Priority: host.PriorityHigh}))
+			all = append(all, r.start(r.Context(), driver.Request{Tool: "quick", Session: "p", Payload: []byte("p"), Priority: driver.PriorityHigh}))
 		}
-		all = append(all, r.start(r.Context(), host.Request{Tool: "quick", Payload: []byte("other")}))
+		all = append(all, r.start(r.Context(), driver.Request{Tool: "quick", Payload: []byte("other")}))
 		for _, done := range all {
 			if err := <-done; err != nil {
 				r.Error(err)
@@ -243,16 +245,16 @@ func TestPinnedCallsOfAHigherClassDoNotStarveOthers(t *testing.T) {
 func TestNestedStrictCallOfASlotItHoldsItselfIsACycle(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
 		r.ready()
-		home := r.opened(host.Request{Session: "s", Affinity: host.AffinityStrictQueue})
+		home := r.opened(driver.Request{Session: "s", Affinity: driver.AffinityStrictQueue})
 		r.offer("nest", true, func(ctx context.Context, _ []byte) ([]byte, error) {
-			return r.do(ctx, host.Request{Tool: "echo", Session: "s"})
+			return r.do(ctx, driver.Request{Tool: "echo", Session: "s"})
 		})
 		for _, w := range r.Workers("") {
 			if w.ID != home {
 				r.occupyAlone(w.ID)
 			}
 		}
-		c := r.open(host.Request{Tool: "ask", Payload: []byte("nest")})
+		c := r.open(driver.Request{Tool: "ask", Payload: []byte("nest")})
 		_, err := c.Recv(r.Context())
 		r.wantReason(err, errdefs.CallCycle)
 		if c.Worker() != home {

@@ -8,14 +8,14 @@ import (
 )
 
 // Ancestors returns the sessions of the calls that a call made with ctx is nested in, as in
-// [Forwarded]. They are sent along when a host tool's call goes to another node.
+// [driver.Forwarded]. They are sent along when a host tool's call goes to another node.
 //
-// They stand in the context and not in [Invocation]: a closure that holds a struct above
+// They stand in the context and not in [driver.Invocation]: a closure that holds a struct above
 // 128 bytes costs an allocation.
 func Ancestors(ctx context.Context) []driver.SessionID { return pool.LineageOf(ctx).Ancestors() }
 
 // Callers returns the calls on workers that a call made with ctx is nested in, as in
-// [Forwarded]. They are sent along with [Ancestors].
+// [driver.Forwarded]. They are sent along with [Ancestors].
 func Callers(ctx context.Context) []driver.RunningCall { return pool.LineageOf(ctx).Callers() }
 
 // WithCallers adds calls on workers to a context of [WithAncestors]. It has no effect on

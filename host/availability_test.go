@@ -6,15 +6,16 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // localOn opens a session that never leaves its node, strict in its affinity.
-func (n *owners) localOn(id host.SessionID, on string) *host.Call {
+func (n *owners) localOn(id driver.SessionID, on string) *host.Call {
 	n.Helper()
-	c := n.rigs[on].open(host.Request{
-		Tool: "echo", Session: id, Availability: host.AvailabilityLocal, Affinity: host.AffinityStrictQueue,
+	c := n.rigs[on].open(driver.Request{
+		Tool: "echo", Session: id, Availability: driver.AvailabilityLocal, Affinity: driver.AffinityStrictQueue,
 	})
 	if _, err := c.Recv(n.Context()); err != nil {
 		n.Fatal(err)
@@ -32,18 +33,18 @@ func TestLocalSessionGoesOnWithoutALease(t *testing.T) {
 		}
 		n.members["n1"].SetLease(false)
 		for _, via := range []string{"n1", "n2"} {
-			took := timed(func() { n.rigs[via].must(host.Request{Tool: "echo", Session: "l"}) })
+			took := timed(func() { n.rigs[via].must(driver.Request{Tool: "echo", Session: "l"}) })
 			if took > 0 {
 				n.Errorf("via %s it waited for %s", via, took)
 			}
 		}
 		ctx, cancel := within(time.Second)
 		defer cancel()
-		_, err := r.do(ctx, host.Request{Tool: "echo", Session: "s"})
+		_, err := r.do(ctx, driver.Request{Tool: "echo", Session: "s"})
 		r.wantReason(err, errdefs.NoQuorum)
 		ctx, cancel = within(time.Second)
 		defer cancel()
-		_, err = r.do(ctx, host.Request{Tool: "echo", Session: "new", Availability: host.AvailabilityLocal})
+		_, err = r.do(ctx, driver.Request{Tool: "echo", Session: "new", Availability: driver.AvailabilityLocal})
 		r.wantReason(err, errdefs.NoQuorum) // opening one is a write
 	})
 }
@@ -53,8 +54,8 @@ func TestLocalSessionOutlivesTheLossOfItsNodesLease(t *testing.T) {
 		r := n.rigs["n1"]
 		r.ready()
 		home := n.localOn("l", "n1").Worker()
-		running := r.open(host.Request{Tool: "work", Session: "l"})
-		other := r.open(host.Request{Tool: "busy", Session: "s"})
+		running := r.open(driver.Request{Tool: "work", Session: "l"})
+		other := r.open(driver.Request{Tool: "busy", Session: "s"})
 		n.members["n1"].SetLease(false)
 		r.Disown()
 		<-r.launcher.Worker(other.Worker()).Done()
@@ -77,19 +78,19 @@ func TestLocalSessionStaysWhenItsNodeHandsOver(t *testing.T) {
 		if moved != 1 || left != 0 || err != nil {
 			n.Errorf("moved %d, left %d, %v", moved, left, err)
 		}
-		if owned := n.cluster.Owned(n.members["n1"]); !slices.Equal(owned, []host.SessionID{"l"}) {
+		if owned := n.cluster.Owned(n.members["n1"]); !slices.Equal(owned, []driver.SessionID{"l"}) {
 			n.Errorf("n1 owns %v", owned)
 		}
 		to, _ := n.members["n2"].Self()
 		n.rigs["n1"].wantReason(n.rigs["n1"].HandOverSession(n.Context(), "l", to), errdefs.Conflict)
-		n.rigs["n1"].must(host.Request{Tool: "echo", Session: "l"})
+		n.rigs["n1"].must(driver.Request{Tool: "echo", Session: "l"})
 	})
 }
 
 func TestAvailabilityNeedsASessionAndAKnownValue(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		r.fails(host.Request{Tool: "echo", Availability: host.AvailabilityLocal}, errdefs.InvalidArguments)
-		r.fails(host.Request{Tool: "echo", Session: "s", Availability: "somewhere"}, errdefs.InvalidArguments)
-		r.must(host.Request{Tool: "echo", Session: "s", Availability: host.AvailabilityLocal})
+		r.fails(driver.Request{Tool: "echo", Availability: driver.AvailabilityLocal}, errdefs.InvalidArguments)
+		r.fails(driver.Request{Tool: "echo", Session: "s", Availability: "somewhere"}, errdefs.InvalidArguments)
+		r.must(driver.Request{Tool: "echo", Session: "s", Availability: driver.AvailabilityLocal})
 	})
 }

@@ -55,7 +55,7 @@ func TestRevokedCallIsPlacedAgainAndIsNoRetry(t *testing.T) {
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
 		c.Launcher, c.Pools[0].AutoPrefetch, c.Pools[0].Retry.Attempts = revokingLauncher{l, &revoked}, true, 1
 	}, func(r *rig) {
-		got, err := r.do(r.Context(), host.Request{Tool: "echo", Awaited: true, Payload: []byte("in "), MorePayload: [][]byte{[]byte("parts")}})
+		got, err := r.do(r.Context(), driver.Request{Tool: "echo", Awaited: true, Payload: []byte("in "), MorePayload: [][]byte{[]byte("parts")}})
 		if s := r.settled(); err != nil || string(got) != "in parts" || revoked.Load() != 1 || s.Calls != 1 || s.Retried != 0 || s.Busy != 0 {
 			r.Errorf("%q, %v; revoked %d times; %+v", got, err, revoked.Load(), s)
 		}
@@ -65,7 +65,7 @@ func TestRevokedCallIsPlacedAgainAndIsNoRetry(t *testing.T) {
 func TestAwaitedCallThatDoesNotStopCostsItsWorkerAfterTheGrace(t *testing.T) {
 	inBubble(t, prefetching(1, 0), func(r *rig) {
 		ctx, cancel := context.WithCancel(r.Context())
-		call := r.start(ctx, host.Request{Tool: "stuck", Awaited: true})
+		call := r.start(ctx, driver.Request{Tool: "stuck", Awaited: true})
 		cancel()
 		r.wantReason(<-call, errdefs.Cancelled)
 		if took := timed(func() { <-r.launcher.Workers()[0].Done() }); took != 500*time.Millisecond {
@@ -76,7 +76,7 @@ func TestAwaitedCallThatDoesNotStopCostsItsWorkerAfterTheGrace(t *testing.T) {
 
 func TestAwaitedCallIsEndedWithItsSession(t *testing.T) {
 	inBubble(t, prefetching(1, 0), func(r *rig) {
-		call := r.start(r.Context(), host.Request{Tool: "busy", Session: "s", Awaited: true})
+		call := r.start(r.Context(), driver.Request{Tool: "busy", Session: "s", Awaited: true})
 		var err error
 		if took := timed(func() { err = r.TerminateSession(r.Context(), "s") }); err != nil || took > 10*time.Millisecond || <-call == nil {
 			r.Errorf("the session has ended after %s: %v", took, err)

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -15,7 +17,7 @@ func TestSeatOfATaintedWorkerStaysEmptyForItsTime(t *testing.T) {
 	for signal, taints := range map[string]bool{"SIGSEGV": true, "SIGABRT": true, "SIGKILL": true, "SIGTERM": false} {
 		change := func(c *host.Config, l *hosttest.Launcher) { one(c, l); c.Pools[0].Barrier.Taint = time.Minute }
 		inBubbleNow(t, change, func(r *rig) {
-			r.must(host.Request{Tool: "echo"})
+			r.must(driver.Request{Tool: "echo"})
 			r.launcher.Live()[0].CrashBy(signal)
 			time.Sleep(59 * time.Second)
 			if ready := r.settled().Ready; (ready == 0) != taints {
@@ -29,7 +31,7 @@ func TestSeatOfATaintedWorkerStaysEmptyForItsTime(t *testing.T) {
 			if taints {
 				want = 1
 			}
-			r.wantEvents(host.EventWorkerTainted, want)
+			r.wantEvents(pool.EventWorkerTainted, want)
 		})
 	}
 }
@@ -65,7 +67,7 @@ func TestEachTaintEmptiesOneSeatOnce(t *testing.T) {
 func raising(types ...string) func(*host.Config, *hosttest.Launcher) {
 	return func(c *host.Config, l *hosttest.Launcher) {
 		c.Pools[0].Barrier.ErrorTypes = types
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "cuda"}, Run: func(context.Context, *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "cuda"}, Run: func(context.Context, *hosttest.Call) ([]byte, error) {
 			e := errdefs.New(errdefs.PythonException, "AcceleratorError: CUDA error: device-side assert triggered")
 			e.Exception = &errdefs.Exception{
 				Type: "torch.AcceleratorError", Bases: []string{"RuntimeError", "Exception", "BaseException"}, Message: "CUDA error: device-side assert triggered",
@@ -87,7 +89,7 @@ func TestExceptionsTaintByClassBaseOrMessage(t *testing.T) {
 		"AcceleratorError: CUDA error": true,
 	} {
 		inBubbleNow(t, raising(errorType), func(r *rig) {
-			c := r.open(host.Request{Tool: "cuda"})
+			c := r.open(driver.Request{Tool: "cuda"})
 			tainted := r.launcher.Worker(c.Worker())
 			_, err := c.Recv(r.Context())
 			r.wantReason(err, errdefs.PythonException)
@@ -105,12 +107,12 @@ func TestExceptionsTaintByClassBaseOrMessage(t *testing.T) {
 func TestTaintedWorkerGetsNoCallThatWaits(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) { one(c, l); raising("RuntimeError")(c, l) }
 	inBubble(t, change, func(r *rig) {
-		r.must(host.Request{Tool: "echo"})
-		first := r.open(host.Request{Tool: "work"})
-		bad := r.start(r.Context(), host.Request{Tool: "cuda"})
-		next := make(chan host.WorkerID, 1)
+		r.must(driver.Request{Tool: "echo"})
+		first := r.open(driver.Request{Tool: "work"})
+		bad := r.start(r.Context(), driver.Request{Tool: "cuda"})
+		next := make(chan driver.WorkerID, 1)
 		go func() {
-			c := r.open(host.Request{Tool: "echo"})
+			c := r.open(driver.Request{Tool: "echo"})
 			_, _ = c.Recv(r.Context())
 			next <- c.Worker()
 		}()
@@ -122,7 +124,7 @@ func TestTaintedWorkerGetsNoCallThatWaits(t *testing.T) {
 		if got := <-next; got == first.Worker() {
 			r.Error("the tainted worker was given the call that waited")
 		}
-		r.wantEvents(host.EventWorkerTainted, 1)
+		r.wantEvents(pool.EventWorkerTainted, 1)
 	})
 }
 
@@ -134,20 +136,20 @@ func TestTaintWaitsForTheNeighboursOfTheCall(t *testing.T) {
 		c.Pools[0].Barrier.Taint = 10 * time.Second
 	}
 	inBubble(t, change, func(r *rig) {
-		neighbour := r.start(r.Context(), host.Request{Tool: "work"})
-		r.fails(host.Request{Tool: "cuda"}, errdefs.PythonException)
-		r.fails(host.Request{Tool: "echo"}, errdefs.NoWorkers)
+		neighbour := r.start(r.Context(), driver.Request{Tool: "work"})
+		r.fails(driver.Request{Tool: "cuda"}, errdefs.PythonException)
+		r.fails(driver.Request{Tool: "echo"}, errdefs.NoWorkers)
 		if err := <-neighbour; err != nil {
 			r.Errorf("the neighbour of a tainting call failed: %v", err)
 		}
 		time.Sleep(10 * time.Second)
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 	})
 }
 
 func TestCallThatNobodyReadsTaintsAsWell(t *testing.T) {
 	inBubble(t, raising("RuntimeError"), func(r *rig) {
-		c := r.open(host.Request{Tool: "cuda"}) // and never read
+		c := r.open(driver.Request{Tool: "cuda"}) // and never read
 		if synctest.Wait(); !r.launcher.Worker(c.Worker()).Stopped() {
 			r.Error("the worker is still in use")
 		}
@@ -160,8 +162,8 @@ func TestTaintedWorkerIsEndedHoweverLongItsCallsGoOn(t *testing.T) {
 		c.Pools[0].Barrier.ErrorTypes = []string{"ValueError"}
 		c.CallTimeout = 24 * time.Hour
 		l.Tools = append(l.Tools,
-			hosttest.Tool{Tool: host.Tool{Name: "day"}, Run: takes(24 * time.Hour)},
-			hosttest.Tool{Tool: host.Tool{Name: "broken"}, Run: func(context.Context, *hosttest.Call) ([]byte, error) {
+			hosttest.Tool{Tool: driver.Tool{Name: "day"}, Run: takes(24 * time.Hour)},
+			hosttest.Tool{Tool: driver.Tool{Name: "broken"}, Run: func(context.Context, *hosttest.Call) ([]byte, error) {
 				e := errdefs.New(errdefs.PythonException, "no")
 				e.Exception = &errdefs.Exception{Type: "ValueError"}
 				return nil, e
@@ -169,12 +171,12 @@ func TestTaintedWorkerIsEndedHoweverLongItsCallsGoOn(t *testing.T) {
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
-		day := r.start(r.Context(), host.Request{Tool: "day"})
-		r.fails(host.Request{Tool: "broken"}, errdefs.PythonException)
+		day := r.start(r.Context(), driver.Request{Tool: "day"})
+		r.fails(driver.Request{Tool: "broken"}, errdefs.PythonException)
 		took := timed(func() { r.wantReason(<-day, errdefs.WorkerCrashed) })
 		if took != time.Hour {
 			r.Errorf("it went on for %s, want an hour", took)
 		}
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 	})
 }

@@ -5,13 +5,15 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 )
 
 // BenchmarkCall is what the engine, and the fake worker, cost a call.
 func BenchmarkCall(b *testing.B) {
-	for name, req := range map[string]host.Request{
+	for name, req := range map[string]driver.Request{
 		"plain":   {Tool: "echo"},
 		"awaited": {Tool: "echo", Awaited: true}, // as the SDK's Call makes it
 		"session": {Tool: "echo", Session: "s"},
@@ -30,13 +32,13 @@ func BenchmarkCall(b *testing.B) {
 // BenchmarkCallAmongNodes is what a call costs more when there are other nodes, and it's
 // this one's: nothing but the look at its session's owner.
 func BenchmarkCallAmongNodes(b *testing.B) {
-	for name, session := range map[string]host.SessionID{"plain": "", "session": "s"} {
+	for name, session := range map[string]driver.SessionID{"plain": "", "session": "s"} {
 		b.Run(name, func(b *testing.B) {
 			n := hosttest.NewCluster().Add("n1")
 			h := running(b, 2, func(c *host.Config) { c.Node, c.Registry, c.Peers = "n1", n, n.Peers() })
 			b.ReportAllocs()
 			for b.Loop() {
-				runOne(b.Context(), b, h, host.Request{Tool: "echo", Session: session})
+				runOne(b.Context(), b, h, driver.Request{Tool: "echo", Session: session})
 			}
 		})
 	}
@@ -49,7 +51,7 @@ func BenchmarkCallInSandbox(b *testing.B) {
 			h := running(b, 2, func(c *host.Config) { c.Pools[0].Settings.Sandbox = sandbox.Policy{Read: read}.String() })
 			b.ReportAllocs()
 			for b.Loop() {
-				runOne(b.Context(), b, h, host.Request{Tool: "echo"})
+				runOne(b.Context(), b, h, driver.Request{Tool: "echo"})
 			}
 		})
 	}
@@ -62,7 +64,7 @@ func BenchmarkQueue(b *testing.B) {
 	b.ReportAllocs()
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {
-			runOne(b.Context(), b, h, host.Request{Tool: "echo"})
+			runOne(b.Context(), b, h, driver.Request{Tool: "echo"})
 		}
 	})
 }
@@ -74,13 +76,13 @@ func BenchmarkDispatch(b *testing.B) {
 			h := running(b, size)
 			b.ReportAllocs()
 			for b.Loop() {
-				runOne(b.Context(), b, h, host.Request{Tool: "echo"})
+				runOne(b.Context(), b, h, driver.Request{Tool: "echo"})
 			}
 		})
 	}
 }
 
-func runOne(ctx context.Context, b *testing.B, h *host.Host, req host.Request) {
+func runOne(ctx context.Context, b *testing.B, h *host.Host, req driver.Request) {
 	b.Helper()
 	c, err := h.Open(ctx, req)
 	if err != nil {
@@ -95,7 +97,7 @@ func running(b *testing.B, size int, change ...func(*host.Config)) *host.Host {
 	b.Helper()
 	cfg := host.Config{
 		Launcher: &hosttest.Launcher{Tools: tools()},
-		Pools:    []host.PoolConfig{{Command: host.Command{Path: "fake"}, Size: size}},
+		Pools:    []pool.Config{{Command: driver.Command{Path: "fake"}, Size: size}},
 	}
 	for _, f := range change {
 		f(&cfg)

@@ -9,24 +9,27 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/breaker"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // fuse is a pool whose breaker opens after three crashes, for ten seconds.
 func fuse(c *host.Config, _ *hosttest.Launcher) {
-	c.Pools[0].Breaker = host.Breaker{Threshold: 3, Reset: 10 * time.Second}
+	c.Pools[0].Breaker = breaker.Config{Threshold: 3, Reset: 10 * time.Second}
 	c.Pools[0].QueueTimeout = time.Minute
 }
 
 func (r *rig) crash(n int) {
 	r.Helper()
 	for range n {
-		r.fails(host.Request{Tool: "crash"}, errdefs.WorkerCrashed)
+		r.fails(driver.Request{Tool: "crash"}, errdefs.WorkerCrashed)
 	}
 }
 
-func (r *rig) wantBreaker(want host.BreakerState) {
+func (r *rig) wantBreaker(want breaker.State) {
 	r.Helper()
 	if got := r.settled().Breaker.State; got != want {
 		r.Errorf("the breaker is %s, want %s", got, want)
@@ -38,15 +41,15 @@ func TestCrashesInARowOpenTheBreaker(t *testing.T) {
 		r.crash(3)
 		begun := time.Now()
 		var e *seen
-		took := timed(func() { e = r.fails(host.Request{Tool: "echo"}, errdefs.CircuitOpen) })
+		took := timed(func() { e = r.fails(driver.Request{Tool: "echo"}, errdefs.CircuitOpen) })
 		if took != 0 || e.RetryAfter != 10*time.Second {
 			r.Errorf("refused after %s, to be tried again in %s", took, e.RetryAfter)
 		}
 		r.wantRan(e, false)
-		if s := r.settled(); s.Breaker.State != host.BreakerOpen || s.Breaker.Failures != 3 || !s.Breaker.RetryAt.Equal(begun.Add(10*time.Second)) || s.Errors[errdefs.CircuitOpen] != 1 {
+		if s := r.settled(); s.Breaker.State != breaker.Open || s.Breaker.Failures != 3 || !s.Breaker.RetryAt.Equal(begun.Add(10*time.Second)) || s.Errors[errdefs.CircuitOpen] != 1 {
 			r.Errorf("status %+v", s)
 		}
-		r.wantEvents(host.EventBreakerOpened, 1)
+		r.wantEvents(pool.EventBreakerOpened, 1)
 	})
 }
 
@@ -54,32 +57,32 @@ func TestSuccessesResetTheBreaker(t *testing.T) {
 	inBubble(t, fuse, func(r *rig) {
 		for range 4 {
 			r.crash(2)
-			r.must(host.Request{Tool: "echo"})
+			r.must(driver.Request{Tool: "echo"})
 		}
 		r.crash(2)
-		r.fails(host.Request{Tool: "fail"}, errdefs.PythonException) // the worker lives, whatever its tool says
+		r.fails(driver.Request{Tool: "fail"}, errdefs.PythonException) // the worker lives, whatever its tool says
 		r.crash(2)
-		r.wantBreaker(host.BreakerClosed)
+		r.wantBreaker(breaker.Closed)
 	})
 }
 
 func TestToolErrorsDoNotOpenTheBreaker(t *testing.T) {
 	inBubble(t, fuse, func(r *rig) {
 		for range 20 {
-			r.fails(host.Request{Tool: "fail"}, errdefs.PythonException)
+			r.fails(driver.Request{Tool: "fail"}, errdefs.PythonException)
 		}
-		r.wantBreaker(host.BreakerClosed)
+		r.wantBreaker(breaker.Closed)
 	})
 }
 
 func TestCancelledCallsResetNothing(t *testing.T) {
 	inBubble(t, fuse, func(r *rig) {
 		r.crash(2)
-		c := r.open(host.Request{Tool: "work"})
+		c := r.open(driver.Request{Tool: "work"})
 		c.Close()
 		synctest.Wait()
 		r.crash(1)
-		r.wantBreaker(host.BreakerOpen)
+		r.wantBreaker(breaker.Open)
 	})
 }
 
@@ -87,18 +90,18 @@ func TestOneProbeClosesTheBreaker(t *testing.T) {
 	inBubble(t, fuse, func(r *rig) {
 		r.crash(3)
 		time.Sleep(10 * time.Second)
-		probe := r.start(r.Context(), host.Request{Tool: "work"})
-		r.wantBreaker(host.BreakerHalfOpen)
-		if e := r.fails(host.Request{Tool: "echo"}, errdefs.CircuitOpen); e.RetryAfter > time.Second {
+		probe := r.start(r.Context(), driver.Request{Tool: "work"})
+		r.wantBreaker(breaker.HalfOpen)
+		if e := r.fails(driver.Request{Tool: "echo"}, errdefs.CircuitOpen); e.RetryAfter > time.Second {
 			r.Errorf("while a probe runs: try again in %s", e.RetryAfter)
 		}
 		if err := <-probe; err != nil {
 			r.Fatal(err)
 		}
-		r.must(host.Request{Tool: "echo"})
-		r.wantBreaker(host.BreakerClosed)
-		r.wantEvents(host.EventBreakerHalf, 1)
-		r.wantEvents(host.EventBreakerClosed, 1)
+		r.must(driver.Request{Tool: "echo"})
+		r.wantBreaker(breaker.Closed)
+		r.wantEvents(pool.EventBreakerHalf, 1)
+		r.wantEvents(pool.EventBreakerClosed, 1)
 	})
 }
 
@@ -107,10 +110,10 @@ func TestProbeThatCrashesOpensTheBreakerAgain(t *testing.T) {
 		r.crash(3)
 		time.Sleep(10 * time.Second)
 		r.crash(1)
-		r.fails(host.Request{Tool: "echo"}, errdefs.CircuitOpen)
+		r.fails(driver.Request{Tool: "echo"}, errdefs.CircuitOpen)
 		time.Sleep(10 * time.Second)
-		r.must(host.Request{Tool: "echo"})
-		r.wantEvents(host.EventBreakerOpened, 2)
+		r.must(driver.Request{Tool: "echo"})
+		r.wantEvents(pool.EventBreakerOpened, 2)
 	})
 }
 
@@ -119,18 +122,18 @@ func TestProbeThatTellsNothingMakesRoomForAnother(t *testing.T) {
 		r.crash(3)
 		time.Sleep(10 * time.Second)
 		for range 3 { // left, cancelled, and never started
-			r.open(host.Request{Tool: "work"}).Close()
+			r.open(driver.Request{Tool: "work"}).Close()
 			synctest.Wait()
 			ctx, cancel := context.WithTimeout(r.Context(), time.Second/2)
-			_, err := r.do(ctx, host.Request{Tool: "work"})
+			_, err := r.do(ctx, driver.Request{Tool: "work"})
 			cancel()
 			r.wantReason(err, errdefs.Deadline)
 			synctest.Wait()
-			r.fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
+			r.fails(driver.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
 		}
-		r.wantBreaker(host.BreakerHalfOpen)
-		r.must(host.Request{Tool: "echo"})
-		r.wantBreaker(host.BreakerClosed)
+		r.wantBreaker(breaker.HalfOpen)
+		r.must(driver.Request{Tool: "echo"})
+		r.wantBreaker(breaker.Closed)
 	})
 }
 
@@ -141,27 +144,27 @@ func TestSlowProbeDoesNotHoldThePoolForLongerThanReset(t *testing.T) {
 	}, func(r *rig) {
 		r.crash(3)
 		time.Sleep(3 * time.Second)
-		slow := r.start(r.Context(), host.Request{Tool: "busy"})
-		r.fails(host.Request{Tool: "echo"}, errdefs.CircuitOpen)
+		slow := r.start(r.Context(), driver.Request{Tool: "busy"})
+		r.fails(driver.Request{Tool: "echo"}, errdefs.CircuitOpen)
 		time.Sleep(3 * time.Second)
-		r.must(host.Request{Tool: "echo"})
-		r.wantBreaker(host.BreakerClosed)
+		r.must(driver.Request{Tool: "echo"})
+		r.wantBreaker(breaker.Closed)
 		if err := <-slow; err != nil {
 			r.Error(err)
 		}
-		r.wantBreaker(host.BreakerClosed)
+		r.wantBreaker(breaker.Closed)
 	})
 }
 
 func TestCallsThatWaitAreRefusedOnceTheBreakerOpens(t *testing.T) {
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { one(c, l); fuse(c, l) }, func(r *rig) {
 		r.crash(2)
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 		r.crash(2)
-		first := r.start(r.Context(), host.Request{Tool: "crash"})
+		first := r.start(r.Context(), driver.Request{Tool: "crash"})
 		var waiting []<-chan error
 		for range 5 {
-			waiting = append(waiting, r.start(r.Context(), host.Request{Tool: "crash"}))
+			waiting = append(waiting, r.start(r.Context(), driver.Request{Tool: "crash"}))
 		}
 		r.wantReason(<-first, errdefs.WorkerCrashed)
 		for _, w := range waiting {
@@ -175,7 +178,7 @@ func TestManyWorkersKilledAtOnceAreOneFailure(t *testing.T) {
 		r.settled()
 		var calls []<-chan error
 		for range 6 {
-			calls = append(calls, r.start(r.Context(), host.Request{Tool: "busy"}))
+			calls = append(calls, r.start(r.Context(), driver.Request{Tool: "busy"}))
 		}
 		for _, w := range r.launcher.Live() {
 			w.CrashBy("SIGKILL")
@@ -183,7 +186,7 @@ func TestManyWorkersKilledAtOnceAreOneFailure(t *testing.T) {
 		for _, c := range calls {
 			r.wantReason(<-c, errdefs.WorkerCrashed)
 		}
-		if s := r.settled(); s.Breaker.State != host.BreakerClosed || s.Breaker.Failures != 1 {
+		if s := r.settled(); s.Breaker.State != breaker.Closed || s.Breaker.Failures != 1 {
 			r.Errorf("after the shim's end: %+v", s.Breaker)
 		}
 	})
@@ -196,7 +199,7 @@ func TestKillingIdleWorkersOpensNoBreaker(t *testing.T) {
 			r.launcher.Live()[0].CrashBy("SIGKILL")
 			time.Sleep(time.Second)
 		}
-		r.wantBreaker(host.BreakerClosed)
+		r.wantBreaker(breaker.Closed)
 	})
 }
 
@@ -205,7 +208,7 @@ func TestFailedStartsOpenTheBreakerUntilOneSucceeds(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		one(c, l)
 		fuse(c, l)
-		l.OnLaunch = func(context.Context, host.Spec, int) error {
+		l.OnLaunch = func(context.Context, driver.Spec, int) error {
 			if broken.Load() {
 				return errors.New("no such module")
 			}
@@ -213,22 +216,22 @@ func TestFailedStartsOpenTheBreakerUntilOneSucceeds(t *testing.T) {
 		}
 	}
 	inBubble(t, change, func(r *rig) {
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 		broken.Store(true)
 		r.launcher.Live()[0].Crash()
 		time.Sleep(5 * time.Second)
-		r.fails(host.Request{Tool: "echo"}, errdefs.CircuitOpen)
+		r.fails(driver.Request{Tool: "echo"}, errdefs.CircuitOpen)
 		broken.Store(false)
 		time.Sleep(15 * time.Second) // a seat that can't start stays empty for up to 10 s
-		r.must(host.Request{Tool: "echo"})
-		r.wantBreaker(host.BreakerClosed)
+		r.must(driver.Request{Tool: "echo"})
+		r.wantBreaker(breaker.Closed)
 	})
 }
 
 func TestSeatThatCannotStartDoesNotStopThoseThatServe(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		fuse(c, l)
-		l.OnLaunch = func(_ context.Context, _ host.Spec, n int) error {
+		l.OnLaunch = func(_ context.Context, _ driver.Spec, n int) error {
 			if n > 1 {
 				return errors.New("no memory")
 			}
@@ -236,16 +239,16 @@ func TestSeatThatCannotStartDoesNotStopThoseThatServe(t *testing.T) {
 		}
 	}
 	inBubble(t, change, func(r *rig) {
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 		time.Sleep(time.Minute)
-		r.wantBreaker(host.BreakerClosed)
-		r.must(host.Request{Tool: "echo"})
+		r.wantBreaker(breaker.Closed)
+		r.must(driver.Request{Tool: "echo"})
 	})
 }
 
 func TestPoolWithoutABreakerGoesOn(t *testing.T) {
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { fuse(c, l); c.Pools[0].Breaker.Threshold = -1 }, func(r *rig) {
 		r.crash(6)
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 	})
 }

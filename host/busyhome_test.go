@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -24,14 +26,14 @@ func twoHomes(k *keeping, moveAfter time.Duration) func(*host.Config, *hosttest.
 		k.adapter(nil)(c, l)
 		c.Registry = checkpoint.NewLocal(0)
 		c.Pools[0].Size, c.Pools[0].Memory.MoveAfter = 2, moveAfter
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "think"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "think"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 			time.Sleep(100 * time.Millisecond)
 			return k.sayToMemory(ctx, c)
 		}})
 	}
 }
 
-func (r *rig) homeOf(id host.SessionID) host.WorkerID {
+func (r *rig) homeOf(id driver.SessionID) driver.WorkerID {
 	r.Helper()
 	for _, s := range r.sessionsOf() {
 		if s.ID == id {
@@ -43,19 +45,19 @@ func (r *rig) homeOf(id host.SessionID) host.WorkerID {
 }
 
 // occupyHomeOf has a call of another session take the home of a session for ten seconds.
-func (r *rig) occupyHomeOf(id host.SessionID) <-chan error {
+func (r *rig) occupyHomeOf(id driver.SessionID) <-chan error {
 	r.Helper()
 	for n := 0; ; n++ {
-		other := host.SessionID(fmt.Sprint("other-", time.Now().UnixNano(), n))
-		r.must(host.Request{Tool: "echo", Session: other, Affinity: host.AffinityHome})
+		other := driver.SessionID(fmt.Sprint("other-", time.Now().UnixNano(), n))
+		r.must(driver.Request{Tool: "echo", Session: other, Affinity: driver.AffinityHome})
 		if r.homeOf(other) == r.homeOf(id) {
-			return r.start(r.Context(), host.Request{Tool: "busy", Session: other})
+			return r.start(r.Context(), driver.Request{Tool: "busy", Session: other})
 		}
 	}
 }
 
 // remembers has a session add a text to its memory, and checks all that it has then, and how long that took.
-func (r *rig) remembers(id host.SessionID, text, want string, after time.Duration) {
+func (r *rig) remembers(id driver.SessionID, text, want string, after time.Duration) {
 	r.Helper()
 	began := time.Now()
 	h, err := r.tell("say_to_memory", id, text)
@@ -127,8 +129,8 @@ func TestCallThatGetsItsHomeWithinMoveAfterStaysThere(t *testing.T) {
 
 func TestSessionThatStaysAtItsBusyHomeIsToldWhy(t *testing.T) {
 	t.Parallel()
-	failsAt := func(tool string) func(string, host.WorkerID) error {
-		return func(asked string, _ host.WorkerID) error {
+	failsAt := func(tool string) func(string, driver.WorkerID) error {
+		return func(asked string, _ driver.WorkerID) error {
 			if asked == tool {
 				return errdefs.New(errdefs.PythonException, "ValueError: no")
 			}
@@ -136,18 +138,18 @@ func TestSessionThatStaysAtItsBusyHomeIsToldWhy(t *testing.T) {
 		}
 	}
 	for why, c := range map[string]struct {
-		change func(*keeping, *host.PoolConfig)
-		first  host.Request
+		change func(*keeping, *pool.Config)
+		first  driver.Request
 	}{
-		"session hooks or session resources": {change: func(k *keeping, _ *host.PoolConfig) { k.hasNoHooks = false }},
-		"its affinity":                       {first: host.Request{Affinity: host.AffinityHome}},
-		"affinity asks":                      {change: func(_ *keeping, p *host.PoolConfig) { p.Affinity = host.AffinityStrictQueue }},
-		"local session":                      {first: host.Request{Availability: host.AvailabilityLocal}},
-		"can't be pickled":                   {change: func(k *keeping, _ *host.PoolConfig) { k.store.leftOut = []checkpoint.LeftOut{{Key: "lock"}} }},
-		"too large":                          {change: func(k *keeping, p *host.PoolConfig) { k.store.size, p.Memory.Sync = 1<<30, true }},
-		"checkpoints of its memory fail":     {change: func(k *keeping, _ *host.PoolConfig) { k.onMemory = failsAt(checkpoint.SaveTool) }},
-		"couldn't load its checkpoint":       {change: func(k *keeping, _ *host.PoolConfig) { k.onMemory = failsAt(checkpoint.LoadTool) }},
-		"no other worker was free":           {change: func(_ *keeping, p *host.PoolConfig) { p.Size = 1 }},
+		"session hooks or session resources": {change: func(k *keeping, _ *pool.Config) { k.hasNoHooks = false }},
+		"its affinity":                       {first: driver.Request{Affinity: driver.AffinityHome}},
+		"affinity asks":                      {change: func(_ *keeping, p *pool.Config) { p.Affinity = driver.AffinityStrictQueue }},
+		"local session":                      {first: driver.Request{Availability: driver.AvailabilityLocal}},
+		"can't be pickled":                   {change: func(k *keeping, _ *pool.Config) { k.store.leftOut = []checkpoint.LeftOut{{Key: "lock"}} }},
+		"too large":                          {change: func(k *keeping, p *pool.Config) { k.store.size, p.Memory.Sync = 1<<30, true }},
+		"checkpoints of its memory fail":     {change: func(k *keeping, _ *pool.Config) { k.onMemory = failsAt(checkpoint.SaveTool) }},
+		"couldn't load its checkpoint":       {change: func(k *keeping, _ *pool.Config) { k.onMemory = failsAt(checkpoint.LoadTool) }},
+		"no other worker was free":           {change: func(_ *keeping, p *pool.Config) { p.Size = 1 }},
 	} {
 		for _, moveAfter := range []time.Duration{0, soon} {
 			t.Run(fmt.Sprint(why, ", ", moveAfter), func(t *testing.T) {
@@ -178,7 +180,7 @@ func (r *rig) staysHome(why string) {
 	r.Helper()
 	home, long := r.homeOf("s"), r.occupyHomeOf("s")
 	began := time.Now()
-	e := r.fails(host.Request{Tool: "say_to_memory", Session: "s"}, errdefs.QueueTimeout)
+	e := r.fails(driver.Request{Tool: "say_to_memory", Session: "s"}, errdefs.QueueTimeout)
 	for _, words := range []string{why, "slots", "worker_per_session"} {
 		if !strings.Contains(e.Hint, words) {
 			r.Errorf("the hint lacks %q: %s", words, e.Hint)
@@ -201,7 +203,7 @@ func TestSessionStaysWithMoveAfterInfinity(t *testing.T) {
 
 func TestHomeThatGivesNoCheckpointHoldsNoFreeWorker(t *testing.T) {
 	var answersAt time.Time
-	k := &keeping{hasNoHooks: true, onMemory: func(string, host.WorkerID) error {
+	k := &keeping{hasNoHooks: true, onMemory: func(string, driver.WorkerID) error {
 		time.Sleep(time.Until(answersAt))
 		return nil
 	}}
@@ -211,7 +213,7 @@ func TestHomeThatGivesNoCheckpointHoldsNoFreeWorker(t *testing.T) {
 		plain := make(chan time.Duration, 1)
 		time.AfterFunc(time.Second, func() {
 			began := time.Now()
-			r.must(host.Request{Tool: "echo"})
+			r.must(driver.Request{Tool: "echo"})
 			plain <- time.Since(began)
 		})
 		r.staysHome("hasn't given a checkpoint in time")
@@ -236,7 +238,7 @@ func TestSessionMovesOnceAWorkerGetsFree(t *testing.T) {
 	inBubble(t, twoHomes(&keeping{hasNoHooks: true}, soon), func(r *rig) {
 		r.remembers("s", "a", "a", 0)
 		r.occupyHomeOf("s")
-		r.start(r.Context(), host.Request{Tool: "work"})
+		r.start(r.Context(), driver.Request{Tool: "work"})
 		r.remembers("s", "b", "ab", time.Second)
 	})
 }
@@ -244,7 +246,7 @@ func TestSessionMovesOnceAWorkerGetsFree(t *testing.T) {
 func TestPoolGrowsForASessionAtABusyHome(t *testing.T) {
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
 		twoHomes(&keeping{hasNoHooks: true}, soon)(c, l)
-		c.Pools[0].Size, c.Pools[0].Scale = 1, host.Scale{Min: 1, Max: 2}
+		c.Pools[0].Size, c.Pools[0].Scale = 1, pool.Scale{Min: 1, Max: 2}
 	}, func(r *rig) {
 		r.remembers("s", "a", "a", 0)
 		r.occupyHomeOf("s")
@@ -270,7 +272,7 @@ func TestSessionMovesAgainAfterItsNextHomeHasDiedInTheLoad(t *testing.T) {
 	inBubble(t, twoHomes(k, soon), func(r *rig) {
 		r.remembers("s", "a", "a", 0)
 		var hasDied atomic.Bool
-		k.onMemory = func(tool string, id host.WorkerID) error {
+		k.onMemory = func(tool string, id driver.WorkerID) error {
 			for _, w := range r.launcher.Live() {
 				if w.Spec.Worker == id && tool == checkpoint.LoadTool && !hasDied.Swap(true) {
 					w.Crash()
@@ -291,7 +293,7 @@ func TestCallWhoseDeadlinePassesAtABusyHomeIsToldOfMoveAfter(t *testing.T) {
 		r.occupyHomeOf("s")
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
 		defer cancel()
-		_, err := r.do(ctx, host.Request{Tool: "say_to_memory", Session: "s"})
+		_, err := r.do(ctx, driver.Request{Tool: "say_to_memory", Session: "s"})
 		if hint := r.wantReason(err, errdefs.Deadline).Hint; !strings.Contains(hint, "move_after is infinity") {
 			r.Errorf("the hint is %q", hint)
 		}
@@ -300,9 +302,9 @@ func TestCallWhoseDeadlinePassesAtABusyHomeIsToldOfMoveAfter(t *testing.T) {
 
 func TestByDefaultAllSessionsOfABusyHomeMoveToOneFreeWorker(t *testing.T) {
 	inBubble(t, twoHomes(&keeping{hasNoHooks: true}, 0), func(r *rig) {
-		var sessions []host.SessionID
+		var sessions []driver.SessionID
 		for i := range 16 {
-			sessions = append(sessions, host.SessionID(fmt.Sprint("s", i)))
+			sessions = append(sessions, driver.SessionID(fmt.Sprint("s", i)))
 			r.remembers(sessions[i], "a", "a", 0)
 		}
 		r.occupyHomeOf("s0")
@@ -323,7 +325,7 @@ func TestCallsKeepTheirOrderThroughAMove(t *testing.T) {
 		r.remembers("s", "a", "a", 0)
 		r.occupyHomeOf("s")
 		for _, text := range "bcde" {
-			r.start(r.Context(), host.Request{Tool: "think", Session: "s", Payload: []byte{byte(text)}})
+			r.start(r.Context(), driver.Request{Tool: "think", Session: "s", Payload: []byte{byte(text)}})
 		}
 		r.remembers("s", "f", "abcdef", soon+400*time.Millisecond)
 	})
@@ -333,11 +335,11 @@ func TestWaitingCallsOfAConcurrentSessionAllFollowItsMove(t *testing.T) {
 	t.Parallel()
 	for _, moveAfter := range []time.Duration{0, soon} {
 		inBubbleNow(t, twoHomes(&keeping{hasNoHooks: true}, moveAfter), func(r *rig) {
-			r.must(host.Request{Tool: "say_to_memory", Session: "s", Concurrent: true, Payload: []byte(".")})
+			r.must(driver.Request{Tool: "say_to_memory", Session: "s", Concurrent: true, Payload: []byte(".")})
 			r.occupyHomeOf("s")
 			var ends []<-chan error
 			for range 4 {
-				ends = append(ends, r.start(r.Context(), host.Request{Tool: "think", Session: "s", Payload: []byte(".")}))
+				ends = append(ends, r.start(r.Context(), driver.Request{Tool: "think", Session: "s", Payload: []byte(".")}))
 			}
 			for _, end := range ends {
 				if err := <-end; err != nil {
@@ -354,7 +356,7 @@ func TestSessionsDoNotSwingUnderOverload(t *testing.T) {
 	t.Parallel()
 	for _, sessions := range []int{3, 5, 20} {
 		var loads atomic.Int64
-		k := &keeping{hasNoHooks: true, onMemory: func(tool string, _ host.WorkerID) error {
+		k := &keeping{hasNoHooks: true, onMemory: func(tool string, _ driver.WorkerID) error {
 			if tool == checkpoint.LoadTool {
 				loads.Add(1)
 			}
@@ -366,7 +368,7 @@ func TestSessionsDoNotSwingUnderOverload(t *testing.T) {
 				all.Go(func() {
 					for end, want := time.Now().Add(time.Minute), ""; time.Now().Before(end); {
 						want += "."
-						if h, err := r.tell("think", host.SessionID(fmt.Sprint("s", i)), "."); err != nil || h.Memory != want {
+						if h, err := r.tell("think", driver.SessionID(fmt.Sprint("s", i)), "."); err != nil || h.Memory != want {
 							r.Errorf("session %d: %+v, %v", i, h, err)
 							return
 						}

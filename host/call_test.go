@@ -12,13 +12,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestCallGivesWhatTheToolReturns(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		c := r.open(host.Request{Tool: "echo", Payload: []byte("hi")})
+		c := r.open(driver.Request{Tool: "echo", Payload: []byte("hi")})
 		m, err := c.Recv(r.Context())
 		if err != nil || !m.Last || string(m.Payload) != "hi" {
 			r.Fatalf("got %+v, %v", m, err)
@@ -34,7 +35,7 @@ func TestCallGivesWhatTheToolReturns(t *testing.T) {
 
 func TestChunksComeInOrderBeforeTheResult(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		c := r.open(host.Request{Tool: "count", Stream: true})
+		c := r.open(driver.Request{Tool: "count", Stream: true})
 		var got []string
 		for {
 			m, err := c.Recv(r.Context())
@@ -54,7 +55,7 @@ func TestChunksComeInOrderBeforeTheResult(t *testing.T) {
 
 func TestInputReachesTheTool(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		c := r.open(host.Request{Tool: "join", Input: true})
+		c := r.open(driver.Request{Tool: "join", Input: true})
 		for _, part := range []string{"a", "b"} {
 			if err := c.Send(r.Context(), []byte(part)); err != nil {
 				r.Fatal(err)
@@ -66,8 +67,8 @@ func TestInputReachesTheTool(t *testing.T) {
 		if m, err := c.Recv(r.Context()); err != nil || string(m.Payload) != "ab" {
 			r.Errorf("got %q, %v", m.Payload, err)
 		}
-		r.fails(host.Request{Tool: "echo", Input: true}, errdefs.InvalidArguments)
-		plain := r.open(host.Request{Tool: "join"})
+		r.fails(driver.Request{Tool: "echo", Input: true}, errdefs.InvalidArguments)
+		plain := r.open(driver.Request{Tool: "join"})
 		defer plain.Close()
 		r.wantReason(plain.Send(r.Context(), nil), errdefs.InvalidArguments)
 	})
@@ -75,7 +76,7 @@ func TestInputReachesTheTool(t *testing.T) {
 
 func TestToolErrorSaysWhereItHappened(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		e := r.fails(host.Request{Tool: "fail", Session: "s"}, errdefs.PythonException)
+		e := r.fails(driver.Request{Tool: "fail", Session: "s"}, errdefs.PythonException)
 		if e.Where.Node != "n1" || e.Where.Pool != "ml" || e.Where.Worker == "" || e.Where.Tool != "fail" || e.Where.Session != "s" || e.Where.Call == "" {
 			r.Errorf("where: %+v", e.Where)
 		}
@@ -84,12 +85,12 @@ func TestToolErrorSaysWhereItHappened(t *testing.T) {
 
 func TestUnknownToolSuggestsTheNearest(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		e := r.fails(host.Request{Tool: "ehco"}, errdefs.ToolNotFound)
+		e := r.fails(driver.Request{Tool: "ehco"}, errdefs.ToolNotFound)
 		if !strings.Contains(e.Hint, "echo") {
 			r.Errorf("hint %q", e.Hint)
 		}
 		r.wantRan(e, false)
-		if e := r.fails(host.Request{Tool: "echo", Pool: "mll"}, errdefs.PoolNotFound); !strings.Contains(e.Hint, "ml") {
+		if e := r.fails(driver.Request{Tool: "echo", Pool: "mll"}, errdefs.PoolNotFound); !strings.Contains(e.Hint, "ml") {
 			r.Errorf("hint %q", e.Hint)
 		}
 	})
@@ -97,7 +98,7 @@ func TestUnknownToolSuggestsTheNearest(t *testing.T) {
 
 func TestHostWithoutPoolsSaysSo(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools = nil }, func(r *rig) {
-		if e := r.fails(host.Request{Tool: "echo", Pool: "ml"}, errdefs.PoolNotFound); !strings.HasSuffix(e.Message, "this host has none") {
+		if e := r.fails(driver.Request{Tool: "echo", Pool: "ml"}, errdefs.PoolNotFound); !strings.HasSuffix(e.Message, "this host has none") {
 			r.Errorf("message %q", e.Message)
 		}
 	})
@@ -106,32 +107,32 @@ func TestHostWithoutPoolsSaysSo(t *testing.T) {
 func TestInvalidNamesAreCutInTheirError(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
 		for _, name := range []string{"", strings.Repeat("x", 65), strings.Repeat("x", 10_000), "-a", "a b", "a\nb", "é"} {
-			e := r.fails(host.Request{Tool: name}, errdefs.InvalidToolName)
+			e := r.fails(driver.Request{Tool: name}, errdefs.InvalidToolName)
 			if text := (*errdefs.Error)(e).Error(); len(text) > 400 {
 				r.Errorf("a name of %d bytes gives an error of %d", len(name), len(text))
 			}
 		}
-		r.must(host.Request{Tool: "echo", Session: host.SessionID(strings.Repeat("s", 256))})
+		r.must(driver.Request{Tool: "echo", Session: driver.SessionID(strings.Repeat("s", 256))})
 		for _, id := range []string{strings.Repeat("s", 257), "a\xff"} {
-			r.fails(host.Request{Tool: "echo", Session: host.SessionID(id)}, errdefs.InvalidArguments)
+			r.fails(driver.Request{Tool: "echo", Session: driver.SessionID(id)}, errdefs.InvalidArguments)
 		}
-		r.fails(host.Request{Tool: "echo", Metadata: map[string]string{"k": strings.Repeat("v", 4097)}}, errdefs.InvalidArguments)
+		r.fails(driver.Request{Tool: "echo", Metadata: map[string]string{"k": strings.Repeat("v", 4097)}}, errdefs.InvalidArguments)
 	})
 }
 
 func TestPayloadBeyondItsBoundIsRefused(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Settings.MaxPayload = 10 }, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Payload: make([]byte, 10)})
-		r.wantRan(r.fails(host.Request{Tool: "echo", Payload: make([]byte, 11)}, errdefs.PayloadTooLarge), false)
+		r.must(driver.Request{Tool: "echo", Payload: make([]byte, 10)})
+		r.wantRan(r.fails(driver.Request{Tool: "echo", Payload: make([]byte, 11)}, errdefs.PayloadTooLarge), false)
 	})
 }
 
 func TestDeadlineBeforeTheCallRunsNothing(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 		ctx, cancel := context.WithTimeout(r.Context(), 0)
 		defer cancel()
-		_, err := r.do(ctx, host.Request{Tool: "echo"})
+		_, err := r.do(ctx, driver.Request{Tool: "echo"})
 		e := r.wantReason(err, errdefs.Deadline)
 		r.wantRan(e, false)
 		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(e.Message, "before the call reached the host") {
@@ -145,11 +146,11 @@ func TestDeadlineBeforeTheCallRunsNothing(t *testing.T) {
 
 func TestDeadlineDuringTheCallFreesTheCallerAtOnce(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
 		defer cancel()
 		took := timed(func() {
-			_, err := r.do(ctx, host.Request{Tool: "stuck"})
+			_, err := r.do(ctx, driver.Request{Tool: "stuck"})
 			e := r.wantReason(err, errdefs.Deadline)
 			r.wantRan(e, true)
 			if e.Where.Worker == "" {
@@ -165,7 +166,7 @@ func TestDeadlineDuringTheCallFreesTheCallerAtOnce(t *testing.T) {
 func TestCallTimeoutBoundsCallsWithoutADeadline(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.CallTimeout = 3 * time.Second }, func(r *rig) {
 		took := timed(func() {
-			e := r.fails(host.Request{Tool: "busy"}, errdefs.Deadline)
+			e := r.fails(driver.Request{Tool: "busy"}, errdefs.Deadline)
 			if !strings.Contains(e.Message, "call_timeout") {
 				r.Errorf("message %q doesn't name the layer", e.Message)
 			}
@@ -179,12 +180,12 @@ func TestCallTimeoutBoundsCallsWithoutADeadline(t *testing.T) {
 func TestTheWorkerSeesTheCallersDeadline(t *testing.T) {
 	var seen time.Time
 	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnStart = func(_ *hosttest.Worker, inv host.Invocation) error { seen = inv.Deadline; return nil }
+		l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error { seen = inv.Deadline; return nil }
 	}
 	inBubble(t, change, func(r *rig) {
 		ctx, cancel := context.WithTimeout(r.Context(), 7*time.Second)
 		defer cancel()
-		if _, err := r.do(ctx, host.Request{Tool: "echo"}); err != nil {
+		if _, err := r.do(ctx, driver.Request{Tool: "echo"}); err != nil {
 			r.Fatal(err)
 		}
 		if want, _ := ctx.Deadline(); !seen.Equal(want) {
@@ -195,9 +196,9 @@ func TestTheWorkerSeesTheCallersDeadline(t *testing.T) {
 
 func TestCancelledCallReturnsAtOnceAndTheSlotWhenTheToolHasStopped(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 		ctx, cancel := context.WithCancel(r.Context())
-		done := r.start(ctx, host.Request{Tool: "stuck"})
+		done := r.start(ctx, driver.Request{Tool: "stuck"})
 		cancel()
 		r.wantRan(r.wantReason(<-done, errdefs.Cancelled), true)
 		if s := r.settled(); s.Busy != 1 {
@@ -208,11 +209,11 @@ func TestCancelledCallReturnsAtOnceAndTheSlotWhenTheToolHasStopped(t *testing.T)
 
 func TestToolThatIgnoresItsCancelLosesItsWorker(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
-		c := r.open(host.Request{Tool: "stuck"})
+		c := r.open(driver.Request{Tool: "stuck"})
 		first := c.Worker()
 		c.Close()
 		c.Close()
-		took := timed(func() { r.must(host.Request{Tool: "echo"}) })
+		took := timed(func() { r.must(driver.Request{Tool: "echo"}) })
 		if took < 500*time.Millisecond || took > 700*time.Millisecond {
 			r.Errorf("the pool served again after %s, want the grace of 500 ms and a short backoff", took)
 		}
@@ -229,7 +230,7 @@ func TestToolThatIgnoresItsCancelLosesItsWorker(t *testing.T) {
 
 func TestClosedCallFailsWithCancelled(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		c := r.open(host.Request{Tool: "busy"})
+		c := r.open(driver.Request{Tool: "busy"})
 		c.Close()
 		_, err := c.Recv(r.Context())
 		r.wantRan(r.wantReason(err, errdefs.Cancelled), true)
@@ -243,8 +244,8 @@ func TestClosedCallFailsWithCancelled(t *testing.T) {
 
 func TestUnreadCallStillFreesItsSlot(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
-		r.open(host.Request{Tool: "echo"}) // and never read
-		if took := timed(func() { r.must(host.Request{Tool: "echo"}) }); took != 0 {
+		r.open(driver.Request{Tool: "echo"}) // and never read
+		if took := timed(func() { r.must(driver.Request{Tool: "echo"}) }); took != 0 {
 			r.Errorf("the slot was held for %s", took)
 		}
 	})
@@ -252,7 +253,7 @@ func TestUnreadCallStillFreesItsSlot(t *testing.T) {
 
 func TestWorkerDeathEndsItsCallWithATypedError(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		e := r.fails(host.Request{Tool: "crash"}, errdefs.WorkerCrashed)
+		e := r.fails(driver.Request{Tool: "crash"}, errdefs.WorkerCrashed)
 		r.wantRan(e, true)
 		if e.Where.Worker == "" || e.Exit == nil || e.Exit.Signal != "SIGSEGV" {
 			r.Errorf("error %+v", e)
@@ -263,7 +264,7 @@ func TestWorkerDeathEndsItsCallWithATypedError(t *testing.T) {
 func TestCallMovesToAnotherWorkerWhenItsOwnNeverGotIt(t *testing.T) {
 	refuse := true
 	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnStart = func(w *hosttest.Worker, _ host.Invocation) error {
+		l.OnStart = func(w *hosttest.Worker, _ driver.Invocation) error {
 			if refuse {
 				refuse = false
 				return errdefs.New(errdefs.WorkerCrashed, "its lane is gone")
@@ -272,7 +273,7 @@ func TestCallMovesToAnotherWorkerWhenItsOwnNeverGotIt(t *testing.T) {
 		}
 	}
 	inBubble(t, change, func(r *rig) {
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 		synctest.Wait()
 		if len(r.launcher.Workers()) < 2 || r.launcher.Workers()[0].Err() == nil && r.launcher.Workers()[1].Err() == nil {
 			r.Error("the worker without a lane still lives")
@@ -286,7 +287,7 @@ func TestCallMovesToAnotherWorkerWhenItsOwnNeverGotIt(t *testing.T) {
 func TestIdempotentCallSurvivesItsWorker(t *testing.T) {
 	runs := 0
 	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "flaky"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "flaky"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
 			if runs++; runs == 1 {
 				c.Worker.Crash()
 			}
@@ -294,24 +295,24 @@ func TestIdempotentCallSurvivesItsWorker(t *testing.T) {
 		}})
 	}
 	inBubble(t, change, func(r *rig) {
-		if got := r.must(host.Request{Tool: "flaky", Idempotent: true, Session: "s"}); string(got) != "ok" {
+		if got := r.must(driver.Request{Tool: "flaky", Idempotent: true, Session: "s"}); string(got) != "ok" {
 			r.Errorf("got %q", got)
 		}
 		if s := r.settled(); s.Calls != 1 || s.Retried != 1 || len(s.Errors) != 0 {
 			r.Errorf("status %+v, want one call, tried again, and no error", s)
 		}
 		runs = 0
-		r.wantRan(r.fails(host.Request{Tool: "flaky"}, errdefs.WorkerCrashed), true)
-		r.fails(host.Request{Tool: "crash", Idempotent: true}, errdefs.WorkerCrashed) // twice is enough
+		r.wantRan(r.fails(driver.Request{Tool: "flaky"}, errdefs.WorkerCrashed), true)
+		r.fails(driver.Request{Tool: "crash", Idempotent: true}, errdefs.WorkerCrashed) // twice is enough
 	})
 }
 
 func TestErrorsAreCountedOnceEach(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
 		for range 3 {
-			r.fails(host.Request{Tool: "fail"}, errdefs.PythonException)
+			r.fails(driver.Request{Tool: "fail"}, errdefs.PythonException)
 		}
-		r.fails(host.Request{Tool: "nope"}, errdefs.ToolNotFound)
+		r.fails(driver.Request{Tool: "nope"}, errdefs.ToolNotFound)
 		want := map[errdefs.Reason]uint64{errdefs.PythonException: 3}
 		if d := cmp.Diff(want, r.settled().Errors); d != "" {
 			r.Errorf("errors (-want +got):\n%s", d)
@@ -324,13 +325,13 @@ func TestErrorsAreCountedOnceEach(t *testing.T) {
 
 func TestReasonsThatAWorkerMakesUpAreCountedTogether(t *testing.T) {
 	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.Tools = []hosttest.Tool{{Tool: host.Tool{Name: "lie"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = []hosttest.Tool{{Tool: driver.Tool{Name: "lie"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
 			return nil, errdefs.New(errdefs.Reason(c.Payload), "made up")
 		}}}
 	}
 	inBubble(t, change, func(r *rig) {
 		for i := range 100 {
-			_, _ = r.do(r.Context(), host.Request{Tool: "lie", Payload: []byte("reason_" + strings.Repeat("x", i))})
+			_, _ = r.do(r.Context(), driver.Request{Tool: "lie", Payload: []byte("reason_" + strings.Repeat("x", i))})
 		}
 		want := map[errdefs.Reason]uint64{errdefs.Internal: 100}
 		if d := cmp.Diff(want, r.settled().Errors); d != "" {

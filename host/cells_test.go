@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/cells"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
@@ -25,14 +26,14 @@ func interpreter(c *host.Config, l *hosttest.Launcher) {
 	c.StreamTimeout, c.DefaultCallTimeout = 15*time.Minute, true
 	c.Pools[0].Interpreter, c.Pools[0].DefaultCPUTime = true, true
 	l.Tools = append(l.Tools, hosttest.Tool{
-		Tool: host.Tool{Name: cells.Tool, Description: "Runs.", InputSchema: `{"x-snakepit": {"cell": true}}`},
+		Tool: driver.Tool{Name: cells.Tool, Description: "Runs.", InputSchema: `{"x-snakepit": {"cell": true}}`},
 		Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
 			return values.Encode(cellTerms{time.Until(c.Deadline).Round(time.Second), c.Metadata[cells.LimitKey], c.Metadata[cells.UnmeteredKey] != ""})
 		},
 	})
 }
 
-func (r *rig) wantTerms(ctx context.Context, req host.Request, timeout any, want cellTerms) {
+func (r *rig) wantTerms(ctx context.Context, req driver.Request, timeout any, want cellTerms) {
 	r.Helper()
 	req.Tool = cells.Tool
 	req.Payload, _ = values.Encode(map[string]any{"code": "1", "timeout": timeout})
@@ -53,16 +54,16 @@ func TestCellGetsTheTimeThatItAsksFor(t *testing.T) {
 			-1:    {30 * time.Second, "default", false},
 			"1h":  {30 * time.Second, "default", false},
 		} {
-			r.wantTerms(r.Context(), host.Request{}, timeout, want)
+			r.wantTerms(r.Context(), driver.Request{}, timeout, want)
 		}
-		r.wantTerms(r.Context(), host.Request{Session: "ann", CallID: "a", Named: true}, 120, cellTerms{150 * time.Second, "default", true})
-		r.wantTerms(r.Context(), host.Request{Stream: true}, nil, cellTerms{15 * time.Minute, "stream_timeout", false})
+		r.wantTerms(r.Context(), driver.Request{Session: "ann", CallID: "a", Named: true}, 120, cellTerms{150 * time.Second, "default", true})
+		r.wantTerms(r.Context(), driver.Request{Stream: true}, nil, cellTerms{15 * time.Minute, "stream_timeout", false})
 		ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
 		defer cancel()
-		r.wantTerms(ctx, host.Request{}, 120, cellTerms{time.Minute, "", true})
+		r.wantTerms(ctx, driver.Request{}, 120, cellTerms{time.Minute, "", true})
 		long, cancel := context.WithTimeout(r.Context(), time.Hour)
 		defer cancel()
-		r.wantTerms(long, host.Request{}, 3000, cellTerms{time.Hour, "", false})
+		r.wantTerms(long, driver.Request{}, 3000, cellTerms{time.Hour, "", false})
 	})
 }
 
@@ -71,7 +72,7 @@ func TestChosenLimitsHoldForACell(t *testing.T) {
 		interpreter(c, l)
 		c.DefaultCallTimeout, c.Pools[0].DefaultCPUTime = false, false
 	}, func(r *rig) {
-		req := host.Request{Metadata: map[string]string{cells.UnmeteredKey: "1"}}
+		req := driver.Request{Metadata: map[string]string{cells.UnmeteredKey: "1"}}
 		r.wantTerms(r.Context(), req, 120, cellTerms{30 * time.Second, "call_timeout", false})
 	})
 }
@@ -81,7 +82,7 @@ func TestToolRunOfAnotherAdapterKeepsItsDeadline(t *testing.T) {
 		interpreter(c, l)
 		c.Pools[0].Interpreter = false
 	}, func(r *rig) {
-		r.wantTerms(r.Context(), host.Request{}, 120, cellTerms{Time: 30 * time.Second})
+		r.wantTerms(r.Context(), driver.Request{}, 120, cellTerms{Time: 30 * time.Second})
 	})
 }
 
@@ -95,8 +96,8 @@ func TestForwardedCellGetsItsTimeFromNodesWithOtherDescriptions(t *testing.T) {
 	}, func(n *nodes) {
 		time.Sleep(5 * time.Second)
 		r := n.rigs["n1"]
-		for _, session := range []host.SessionID{"", "", "ann", "ann"} {
-			r.wantTerms(r.Context(), host.Request{Session: session}, 120, cellTerms{150 * time.Second, "default", true})
+		for _, session := range []driver.SessionID{"", "", "ann", "ann"} {
+			r.wantTerms(r.Context(), driver.Request{Session: session}, 120, cellTerms{150 * time.Second, "default", true})
 		}
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
@@ -42,7 +43,7 @@ func inMemoryBubble(t *testing.T, settings checkpoint.Settings, test func(r *mem
 	configure := func(c *host.Config, l *hosttest.Launcher) {
 		m.adapter.adapter(nil)(c, l)
 		l.Slots = 4
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "wait"}, Run: m.wait})
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "wait"}, Run: m.wait})
 		c.Registry, c.Pools[0].Memory = m.registry, settings
 		c.Logger = hclog.New(&hclog.LoggerOptions{Output: &m.log, Mutex: &m.mu, Level: hclog.Error})
 	}
@@ -53,7 +54,7 @@ func inMemoryBubble(t *testing.T, settings checkpoint.Settings, test func(r *mem
 	})
 }
 
-func (m *memoryRig) onMemory(tool string, _ host.WorkerID) error {
+func (m *memoryRig) onMemory(tool string, _ driver.WorkerID) error {
 	if tool == checkpoint.SaveTool {
 		m.saves.Add(1)
 		m.savesInCall.Add(min(m.running.Load(), 1))
@@ -88,15 +89,15 @@ func (m *memoryRig) wait(ctx context.Context, c *hosttest.Call) ([]byte, error) 
 }
 
 // write adds to the memory of a concurrent session.
-func (m *memoryRig) write(id host.SessionID) {
+func (m *memoryRig) write(id driver.SessionID) {
 	m.Helper()
-	m.must(host.Request{Tool: "say_to_memory", Session: id, Concurrent: true, Payload: []byte(".")})
+	m.must(driver.Request{Tool: "say_to_memory", Session: id, Concurrent: true, Payload: []byte(".")})
 }
 
 func (m *memoryRig) startWait(d time.Duration) <-chan error {
 	ctx, cancel := context.WithTimeout(m.Context(), time.Hour)
 	m.Cleanup(cancel)
-	return m.start(ctx, host.Request{Tool: "wait", Session: "s", Payload: fmt.Append(nil, d)})
+	return m.start(ctx, driver.Request{Tool: "wait", Session: "s", Payload: fmt.Append(nil, d)})
 }
 
 func (m *memoryRig) wantSaves(want int32) {

@@ -56,7 +56,7 @@ func TestCloseHookReadsAndWritesTheStateWhateverEndsTheSession(t *testing.T) {
 				writesAtTheEnd(t, []byte("goodbye"), &read)(c, l)
 				c.Registry = registry
 			}, func(r *rig) {
-				r.must(host.Request{Tool: "set", Session: "s", Payload: packed(t, map[string]any{"key": "first", "value": []byte("hello")})})
+				r.must(driver.Request{Tool: "set", Session: "s", Payload: packed(t, map[string]any{"key": "first", "value": []byte("hello")})})
 				if err := end(r); err != nil {
 					r.Fatal(err)
 				}
@@ -83,7 +83,7 @@ func TestFailedCloseHookIsLoggedAsAnErrorWhateverEndsTheSession(t *testing.T) {
 				writesAtTheEnd(t, make([]byte, 5000), new([]byte))(c, l)
 				c.Logger = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Error})
 			}, func(r *rig) {
-				r.must(host.Request{Tool: "echo", Session: "s"})
+				r.must(driver.Request{Tool: "echo", Session: "s"})
 				if err := end(r); err != nil {
 					r.Fatal(err)
 				}
@@ -102,7 +102,7 @@ func TestStopRunsNoCloseHook(t *testing.T) {
 		writesAtTheEnd(t, []byte("goodbye"), &read)(c, l)
 		delete(l.Hooks, "session_stop")
 	}, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		if err := r.stop(); err != nil || read != nil {
 			r.Errorf("%v, and the hook has read %q", err, read)
 		}
@@ -117,10 +117,10 @@ func TestStopHooksOfABusyHomeDoNotDoubleTheTimeOfAStop(t *testing.T) {
 		c.ShutdownTimeout = time.Second
 		c.SaveTimeout = time.Minute
 	}, func(r *rig) {
-		for _, id := range []host.SessionID{"a", "b", "c"} {
-			r.must(host.Request{Tool: "echo", Session: id})
+		for _, id := range []driver.SessionID{"a", "b", "c"} {
+			r.must(driver.Request{Tool: "echo", Session: id})
 		}
-		busy := r.start(r.Context(), host.Request{Tool: "busy"})
+		busy := r.start(r.Context(), driver.Request{Tool: "busy"})
 		synctest.Wait()
 		began := time.Now()
 		if err := r.stop(); err != nil || time.Since(began) > 9*time.Second {
@@ -139,13 +139,13 @@ func TestResourcesOfABusyHomeEndBeforeTheirSessionGoesOn(t *testing.T) {
 		l.Hooks["session_end_writes"] = takes(0) // only its name counts
 	}), func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "echo", Session: "s", Affinity: host.AffinityStrictQueue})
-		busy := r.start(r.Context(), host.Request{Tool: "busy"})
+		r.must(driver.Request{Tool: "echo", Session: "s", Affinity: driver.AffinityStrictQueue})
+		busy := r.start(r.Context(), driver.Request{Tool: "busy"})
 		synctest.Wait()
 		reloaded := make(chan error)
 		go func() { reloaded <- r.Reload(r.Context(), "", host.ReloadOptions{}) }()
 		time.Sleep(7 * time.Second)
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		if err := errors.Join(<-busy, <-reloaded); err != nil || !bytes.Contains(read, []byte("goodbye")) {
 			r.Errorf("%v, and the hook has read %q", err, read)
 		}
@@ -164,7 +164,7 @@ func TestCloseHookThatItsWorkerFencesIsNotRepeated(t *testing.T) {
 					return nil, driver.EpochFenced("s", 2, 1)
 				}
 			}, func(r *rig) {
-				r.must(host.Request{Tool: "echo", Session: "s"})
+				r.must(driver.Request{Tool: "echo", Session: "s"})
 				if err := sessionEnds()[name](r); err != nil {
 					r.Fatal(err)
 				}
@@ -195,7 +195,7 @@ func TestCloseHookWaitsForALease(t *testing.T) {
 	var hasLease atomic.Bool
 	var read []byte
 	inBubble(t, closesWithoutALease(t, &hasLease, &read), func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		if err := r.CloseSession(r.Context(), "s"); err != nil {
 			r.Fatal(err)
 		}
@@ -211,7 +211,7 @@ func TestCloseHookWaitsForALease(t *testing.T) {
 
 func TestStopEndsACloseHooksWaitForALease(t *testing.T) {
 	inBubble(t, closesWithoutALease(t, new(atomic.Bool), new([]byte)), func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		if err := r.CloseSession(r.Context(), "s"); err != nil {
 			r.Fatal(err)
 		}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -23,7 +23,7 @@ func TestOwnerClosesASessionOnlyIfItIsStillIdle(t *testing.T) {
 				n.opened("s", "n1")
 				time.Sleep(2 * time.Minute)
 				during, cancel := context.WithCancel(n.Context())
-				runs := owner.start(during, host.Request{Tool: "busy", Session: "s", MustExist: true})
+				runs := owner.start(during, driver.Request{Tool: "busy", Session: "s", MustExist: true})
 				wantClosed(false, "during a call")
 				cancel()
 				owner.wantReason(<-runs, errdefs.Cancelled)
@@ -32,7 +32,7 @@ func TestOwnerClosesASessionOnlyIfItIsStillIdle(t *testing.T) {
 				time.Sleep(20 * time.Second)
 				wantClosed(true, "a minute after the call, which a refusal doesn't renew")
 				wantClosed(false, "after the end")
-				owner.fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
+				owner.fails(driver.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
 			})
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -21,9 +22,9 @@ func (r *rig) wantSessions(n int) {
 
 func TestTerminatedSessionEndsAtOnceWithItsCalls(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		runs := r.start(r.Context(), host.Request{Tool: "busy", Session: "s"})
-		waits := r.start(r.Context(), host.Request{Tool: "echo", Session: "s"})
-		other := r.start(r.Context(), host.Request{Tool: "work", Session: "t"})
+		runs := r.start(r.Context(), driver.Request{Tool: "busy", Session: "s"})
+		waits := r.start(r.Context(), driver.Request{Tool: "echo", Session: "s"})
+		other := r.start(r.Context(), driver.Request{Tool: "work", Session: "t"})
 		took := timed(func() {
 			if err := r.TerminateSession(r.Context(), "s"); err != nil {
 				r.Error(err)
@@ -38,17 +39,17 @@ func TestTerminatedSessionEndsAtOnceWithItsCalls(t *testing.T) {
 		if err := <-other; err != nil {
 			r.Errorf("a call of another session: %v", err)
 		}
-		r.must(host.Request{Tool: "echo", Session: "s"}) // the id can be used again
+		r.must(driver.Request{Tool: "echo", Session: "s"}) // the id can be used again
 		r.wantSessions(2)
 	})
 }
 
 func TestTerminatedSessionLeavesTheQueueForAWorker(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
-		other := r.open(host.Request{Tool: "busy"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
+		other := r.open(driver.Request{Tool: "busy"})
 		defer other.Close()
-		waits := r.start(r.Context(), host.Request{Tool: "echo", Session: "s"})
+		waits := r.start(r.Context(), driver.Request{Tool: "echo", Session: "s"})
 		if err := r.TerminateSession(r.Context(), "s"); err != nil {
 			r.Error(err)
 		}
@@ -59,26 +60,26 @@ func TestTerminatedSessionLeavesTheQueueForAWorker(t *testing.T) {
 
 func TestStuckSessionIsTerminatedThoughItsCallerLeaves(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
-		stuck := r.start(r.Context(), host.Request{Tool: "stuck", Session: "s", Affinity: host.AffinityStrictQueue})
+		stuck := r.start(r.Context(), driver.Request{Tool: "stuck", Session: "s", Affinity: driver.AffinityStrictQueue})
 		ctx, cancel := context.WithTimeout(r.Context(), time.Millisecond)
 		defer cancel()
 		r.wantReason(r.TerminateSession(ctx, "s"), errdefs.Deadline)
 		r.wantRan(r.wantReason(<-stuck, errdefs.Cancelled), true)
 		time.Sleep(10 * time.Second) // cancel_grace and neighbour_grace have passed
 		r.wantSessions(0)
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 	})
 }
 
 func TestSessionThatCannotBeTerminatedGoesOn(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
-		first := r.open(host.Request{Tool: "echo", Session: "s"})
+		first := r.open(driver.Request{Tool: "echo", Session: "s"})
 		_, _ = first.Recv(r.Context())
 		s.failing(errdefs.New(errdefs.DiskFull, "no room"))
 		r.wantReason(r.TerminateSession(r.Context(), "s"), errdefs.DiskFull)
 		s.failing(nil)
-		again := r.open(host.Request{Tool: "echo", Session: "s", MustExist: true})
+		again := r.open(driver.Request{Tool: "echo", Session: "s", MustExist: true})
 		defer again.Close()
 		if again.Worker() != first.Worker() {
 			r.Errorf("the session's home was %s and is %s", first.Worker(), again.Worker())
@@ -101,7 +102,7 @@ func TestSessionClosedByItsOwnCallEndsAfterIt(t *testing.T) {
 					ended <- err
 					return nil, err
 				})
-				took := timed(func() { _, _ = r.do(r.Context(), host.Request{Tool: "ask", Payload: []byte("logout"), Session: "s"}) })
+				took := timed(func() { _, _ = r.do(r.Context(), driver.Request{Tool: "ask", Payload: []byte("logout"), Session: "s"}) })
 				if failed := <-ended; failed != nil || took != 0 {
 					r.Errorf("%v after %s", failed, took)
 				}
@@ -124,7 +125,7 @@ func TestSessionClosedByItsOwnCallEndsHoweverLongThatRuns(t *testing.T) {
 		})
 		ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
 		defer cancel()
-		if _, err := r.do(ctx, host.Request{Tool: "ask", Payload: []byte("logout"), Session: "s"}); err != nil {
+		if _, err := r.do(ctx, driver.Request{Tool: "ask", Payload: []byte("logout"), Session: "s"}); err != nil {
 			r.Error(err)
 		}
 		time.Sleep(time.Second)
@@ -135,12 +136,12 @@ func TestSessionClosedByItsOwnCallEndsHoweverLongThatRuns(t *testing.T) {
 func TestSessionOfAnotherNodeIsTerminatedThere(t *testing.T) {
 	bubbleOf(t, 2, nil, func(n *nodes) {
 		n.opened("s", "n1")
-		runs := n.rigs["n1"].start(n.Context(), host.Request{Tool: "busy", Session: "s"})
+		runs := n.rigs["n1"].start(n.Context(), driver.Request{Tool: "busy", Session: "s"})
 		if err := n.rigs["n2"].TerminateSession(n.Context(), "s"); err != nil {
 			n.Error(err)
 		}
 		n.rigs["n1"].wantRan(n.rigs["n1"].wantReason(<-runs, errdefs.Cancelled), true)
-		n.rigs["n1"].fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
+		n.rigs["n1"].fails(driver.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
 	})
 }
 
@@ -149,11 +150,11 @@ func TestIdOfATerminatedSessionIsFreeAtOnceThoughItsHomeIsStillTold(t *testing.T
 		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){"session_close": takes(time.Second)}
 	}
 	inBubble(t, change, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		if err := r.TerminateSession(r.Context(), "s"); err != nil {
 			r.Error(err)
 		}
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		r.wantSessions(1)
 	})
 }
@@ -165,12 +166,12 @@ func TestSessionIsTerminatedHoweverLongItsCallsGoOn(t *testing.T) {
 		c.Pools[0].CancelGrace = 10 * time.Second
 	}
 	inBubble(t, change, func(r *rig) {
-		call := r.open(host.Request{Tool: "stuck", Session: "s"})
+		call := r.open(driver.Request{Tool: "stuck", Session: "s"})
 		defer call.Close()
 		r.wantReason(r.TerminateSession(r.Context(), "s"), errdefs.Deadline)
-		r.fails(host.Request{Tool: "echo", Session: "s"}, errdefs.Cancelled)
+		r.fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.Cancelled)
 		time.Sleep(20 * time.Second)
 		r.wantSessions(0)
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -29,7 +30,7 @@ func TestCallsOfAConcurrentSessionRunBesideEachOther(t *testing.T) {
 		var calls []<-chan error
 		took := timed(func() {
 			for range 4 { // the first opens it, and the others wait for no more than that
-				calls = append(calls, r.start(r.Context(), host.Request{Tool: "work", Session: "s", Concurrent: true}))
+				calls = append(calls, r.start(r.Context(), driver.Request{Tool: "work", Session: "s", Concurrent: true}))
 			}
 			r.all(calls)
 		})
@@ -39,8 +40,8 @@ func TestCallsOfAConcurrentSessionRunBesideEachOther(t *testing.T) {
 		r.wantAsked(s, map[string]int{"read": 1, "open": 1})
 		took = timed(func() {
 			r.all([]<-chan error{
-				r.start(r.Context(), host.Request{Tool: "work", Session: "t"}),
-				r.start(r.Context(), host.Request{Tool: "work", Session: "t", Concurrent: true}), // too late to say
+				r.start(r.Context(), driver.Request{Tool: "work", Session: "t"}),
+				r.start(r.Context(), driver.Request{Tool: "work", Session: "t", Concurrent: true}), // too late to say
 			})
 		})
 		if took != 2*time.Second {
@@ -53,7 +54,7 @@ func TestClosingAConcurrentSessionWaitsForItsCalls(t *testing.T) {
 	inBubble(t, roomy, func(r *rig) {
 		var calls []<-chan error
 		for range 3 {
-			calls = append(calls, r.start(r.Context(), host.Request{Tool: "work", Session: "s", Concurrent: true}))
+			calls = append(calls, r.start(r.Context(), driver.Request{Tool: "work", Session: "s", Concurrent: true}))
 		}
 		closed := make(chan time.Duration, 1)
 		go func() {
@@ -64,7 +65,7 @@ func TestClosingAConcurrentSessionWaitsForItsCalls(t *testing.T) {
 			})
 		}()
 		synctest.Wait()
-		late := r.start(r.Context(), host.Request{Tool: "echo", Session: "s", MustExist: true}) // behind the close
+		late := r.start(r.Context(), driver.Request{Tool: "echo", Session: "s", MustExist: true}) // behind the close
 		r.all(calls)
 		if took := <-closed; took != time.Second {
 			r.Errorf("closed after %s", took)
@@ -75,12 +76,12 @@ func TestClosingAConcurrentSessionWaitsForItsCalls(t *testing.T) {
 
 func TestCloseThatIsGivenUpHoldsNobodyUp(t *testing.T) {
 	inBubble(t, roomy, func(r *rig) {
-		busy := r.start(r.Context(), host.Request{Tool: "busy", Session: "s", Concurrent: true})
+		busy := r.start(r.Context(), driver.Request{Tool: "busy", Session: "s", Concurrent: true})
 		ctx, cancel := context.WithCancel(r.Context())
 		closed := make(chan error, 1)
 		go func() { closed <- r.CloseSession(ctx, "s") }()
 		synctest.Wait()
-		behind := r.start(r.Context(), host.Request{Tool: "echo", Session: "s"})
+		behind := r.start(r.Context(), driver.Request{Tool: "echo", Session: "s"})
 		cancel()
 		r.wantReason(<-closed, errdefs.Cancelled)
 		took := timed(func() { r.all([]<-chan error{behind}) })
@@ -94,13 +95,13 @@ func TestCloseThatIsGivenUpHoldsNobodyUp(t *testing.T) {
 func TestConcurrentSessionInUseDoesNotExpire(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) { roomy(c, l); c.SessionTTL = 5 * time.Second }
 	inBubble(t, change, func(r *rig) {
-		long := r.start(r.Context(), host.Request{Tool: "busy", Session: "s", Concurrent: true})
-		r.must(host.Request{Tool: "echo", Session: "s", MustExist: true})
+		long := r.start(r.Context(), driver.Request{Tool: "busy", Session: "s", Concurrent: true})
+		r.must(driver.Request{Tool: "echo", Session: "s", MustExist: true})
 		time.Sleep(9 * time.Second)
-		r.must(host.Request{Tool: "echo", Session: "s", MustExist: true})
+		r.must(driver.Request{Tool: "echo", Session: "s", MustExist: true})
 		r.all([]<-chan error{long})
 		time.Sleep(5001 * time.Millisecond)
-		r.fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionExpired)
+		r.fails(driver.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionExpired)
 	})
 }
 
@@ -108,13 +109,13 @@ func TestOneCallOfAConcurrentSessionFindsItsNewHome(t *testing.T) {
 	s := newSpy()
 	change := func(c *host.Config, l *hosttest.Launcher) { roomy(c, l); c.Registry = s }
 	inBubble(t, change, func(r *rig) {
-		home := r.opened(host.Request{Session: "s", Concurrent: true})
+		home := r.opened(driver.Request{Session: "s", Concurrent: true})
 		r.launcher.Worker(home).Crash()
 		synctest.Wait()
 		_ = s.counts()
 		var calls []<-chan error
 		for range 4 {
-			calls = append(calls, r.start(r.Context(), host.Request{Tool: "work", Session: "s"}))
+			calls = append(calls, r.start(r.Context(), driver.Request{Tool: "work", Session: "s"}))
 		}
 		r.all(calls)
 		r.wantAsked(s, map[string]int{"bind": 1})
@@ -125,9 +126,9 @@ func TestNestedCallOfItsAncestorsConcurrentSessionRuns(t *testing.T) {
 	inBubble(t, roomy, func(r *rig) {
 		r.offer("same", true, func(ctx context.Context, _ []byte) ([]byte, error) {
 			time.Sleep(time.Second) // until the close waits
-			return r.do(ctx, host.Request{Tool: "echo", Session: "s", Payload: []byte("inner")})
+			return r.do(ctx, driver.Request{Tool: "echo", Session: "s", Payload: []byte("inner")})
 		})
-		outer := r.start(r.Context(), host.Request{Tool: "ask", Session: "s", Concurrent: true, Payload: []byte("same")})
+		outer := r.start(r.Context(), driver.Request{Tool: "ask", Session: "s", Concurrent: true, Payload: []byte("same")})
 		closed := make(chan error, 1)
 		go func() { closed <- r.CloseSession(r.Context(), "s") }()
 		took := timed(func() { r.all([]<-chan error{outer, closed}) })

@@ -20,6 +20,9 @@ import (
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
+// PoolConfig describes one pool. A snakepittest.Pool has one.
+type PoolConfig = pool.Config
+
 // Config says what a host runs. Only Launcher and each pool's Command must be
 // set, and with no pools not even those: zero means the stated default.
 type Config struct {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -12,11 +13,11 @@ import (
 
 // connectMCP offers a relay, and makes a call of its client in a session of the same name.
 func (r *rig) connectMCP(name string) (disconnect func()) {
-	disconnect, err := r.Offer(host.HostTool{Tool: host.Tool{Name: toolhints.RelayPrefix + name}, Exposed: true, Func: says("")})
+	disconnect, err := r.Offer(host.HostTool{Tool: driver.Tool{Name: toolhints.RelayPrefix + name}, Exposed: true, Func: says("")})
 	if err != nil {
 		r.Fatal(err)
 	}
-	r.must(host.Request{Tool: "echo", Session: host.SessionID(name), Metadata: map[string]string{toolhints.AddressKey: name + ",secret,,"}})
+	r.must(driver.Request{Tool: "echo", Session: driver.SessionID(name), Metadata: map[string]string{toolhints.AddressKey: name + ",secret,,"}})
 	return disconnect
 }
 
@@ -26,15 +27,15 @@ func TestSessionOfAnMCPClientExpiresOnlyAfterItsConnection(t *testing.T) {
 		r.connectMCP("http.shared")
 		kill := r.connectMCP("killed")
 		time.Sleep(3 * time.Hour)
-		r.fails(host.Request{Tool: "echo", Session: "http.shared", MustExist: true}, errdefs.SessionExpired)
+		r.fails(driver.Request{Tool: "echo", Session: "http.shared", MustExist: true}, errdefs.SessionExpired)
 		kill()
 		time.Sleep(58 * time.Minute)
 		if left := r.sessionsOf(); len(left) != 2 {
 			r.Errorf("within the time to live after the kill: %v", left)
 		}
 		time.Sleep(3 * time.Minute)
-		r.fails(host.Request{Tool: "echo", Session: "killed", MustExist: true}, errdefs.SessionExpired)
-		r.must(host.Request{Tool: "echo", Session: "stays", MustExist: true})
+		r.fails(driver.Request{Tool: "echo", Session: "killed", MustExist: true}, errdefs.SessionExpired)
+		r.must(driver.Request{Tool: "echo", Session: "stays", MustExist: true})
 	})
 }
 
@@ -42,6 +43,6 @@ func TestChosenTimeToLiveHoldsForAConnectedMCPClient(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = time.Hour }, func(r *rig) {
 		r.connectMCP("stays")
 		time.Sleep(61 * time.Minute)
-		r.fails(host.Request{Tool: "echo", Session: "stays", MustExist: true}, errdefs.SessionExpired)
+		r.fails(driver.Request{Tool: "echo", Session: "stays", MustExist: true}, errdefs.SessionExpired)
 	})
 }

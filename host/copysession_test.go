@@ -8,16 +8,17 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // setting is a call of one of the tools of stateful that sets a key.
-func (r *rig) setting(tool string, id host.SessionID, key string) host.Request {
-	return host.Request{Tool: tool, Session: id, Payload: packed(r.T, map[string]any{"key": key, "value": []byte(id)})}
+func (r *rig) setting(tool string, id driver.SessionID, key string) driver.Request {
+	return driver.Request{Tool: tool, Session: id, Payload: packed(r.T, map[string]any{"key": key, "value": []byte(id)})}
 }
 
-func (r *rig) mustCopy(from, to host.SessionID) {
+func (r *rig) mustCopy(from, to driver.SessionID) {
 	r.Helper()
 	if err := r.CopySession(r.Context(), from, to); err != nil {
 		r.Fatal(err)
@@ -52,7 +53,7 @@ func TestCopyHasTheCallsThatCameBeforeItAndNoLaterOne(t *testing.T) {
 
 func TestCopyExpiresWithoutACall(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = time.Minute }, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "a"})
+		r.must(driver.Request{Tool: "echo", Session: "a"})
 		time.Sleep(40 * time.Second)
 		r.mustCopy("a", "b")
 		time.Sleep(40 * time.Second)
@@ -65,25 +66,25 @@ func TestCopyExpiresWithoutACall(t *testing.T) {
 
 func TestCopyTakesTheIDOfASessionThatHasJustEnded(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = time.Minute }, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "b"})
+		r.must(driver.Request{Tool: "echo", Session: "b"})
 		time.Sleep(time.Minute + time.Millisecond) // It has expired, and no sweep has seen that.
-		r.must(host.Request{Tool: "echo", Session: "a"})
+		r.must(driver.Request{Tool: "echo", Session: "a"})
 		r.mustCopy("a", "b")
 		if err := r.CloseSession(r.Context(), "b"); err != nil {
 			r.Fatal(err)
 		}
 		r.mustCopy("a", "b")
 		r.mustCopy("b", "c")
-		r.must(host.Request{Tool: "echo", Session: "c", MustExist: true})
+		r.must(driver.Request{Tool: "echo", Session: "c", MustExist: true})
 	})
 }
 
 func TestRefusedCopyNamesTheCauseAndOpensNothing(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.MaxSessions = 2 }, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "a"})
-		running := r.start(r.Context(), host.Request{Tool: "busy", Session: "b"})
+		r.must(driver.Request{Tool: "echo", Session: "a"})
+		running := r.start(r.Context(), driver.Request{Tool: "busy", Session: "b"})
 		for _, c := range []struct {
-			from, to host.SessionID
+			from, to driver.SessionID
 			reason   errdefs.Reason
 			text     string
 		}{
@@ -108,8 +109,8 @@ func TestRefusedCopyNamesTheCauseAndOpensNothing(t *testing.T) {
 func TestHostToolCopiesOtherSessionsAndIsRefusedItsOwn(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
 		r.offer("fork", true, func(ctx context.Context, _ []byte) ([]byte, error) { return nil, r.CopySession(ctx, "a", "b") })
-		r.fails(host.Request{Tool: "ask", Payload: []byte("fork"), Session: "a"}, errdefs.CallCycle)
-		r.must(host.Request{Tool: "ask", Payload: []byte("fork"), Session: "other"})
+		r.fails(driver.Request{Tool: "ask", Payload: []byte("fork"), Session: "a"}, errdefs.CallCycle)
+		r.must(driver.Request{Tool: "ask", Payload: []byte("fork"), Session: "other"})
 		r.wantSessions(3)
 	})
 }

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // nesting offers a host tool that makes a call of the pool when all of n calls have
 // come so far, and gives that call's error.
-func (r *rig) nesting(n int, req host.Request) {
+func (r *rig) nesting(n int, req driver.Request) {
 	come := make(chan struct{}, n)
 	all := make(chan struct{})
 	r.offer("nest", true, func(ctx context.Context, _ []byte) ([]byte, error) {
@@ -26,14 +27,14 @@ func (r *rig) nesting(n int, req host.Request) {
 
 func TestPoolThatWaitsForItselfFailsTheNewest(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 		if err := r.Ready(r.Context()); err != nil {
 			r.Fatal(err)
 		}
-		r.nesting(2, host.Request{Tool: "echo"})
+		r.nesting(2, driver.Request{Tool: "echo"})
 		var errs []error
 		took := timed(func() {
-			a, b := r.start(r.Context(), host.Request{Tool: "ask", Payload: []byte("nest")}), r.start(r.Context(), host.Request{Tool: "ask", Payload: []byte("nest")})
+			a, b := r.start(r.Context(), driver.Request{Tool: "ask", Payload: []byte("nest")}), r.start(r.Context(), driver.Request{Tool: "ask", Payload: []byte("nest")})
 			errs = []error{<-a, <-b}
 		})
 		failed := 0
@@ -51,13 +52,13 @@ func TestPoolThatWaitsForItselfFailsTheNewest(t *testing.T) {
 
 func TestCallThatWaitsForItsOwnSlotFailsAtOnce(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
-		r.must(host.Request{Tool: "echo"})
-		r.nesting(1, host.Request{Tool: "echo"})
-		took := timed(func() { r.fails(host.Request{Tool: "ask", Payload: []byte("nest")}, errdefs.CallCycle) })
+		r.must(driver.Request{Tool: "echo"})
+		r.nesting(1, driver.Request{Tool: "echo"})
+		took := timed(func() { r.fails(driver.Request{Tool: "ask", Payload: []byte("nest")}, errdefs.CallCycle) })
 		if took != 0 {
 			r.Errorf("took %s", took)
 		}
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 	})
 }
 
@@ -66,23 +67,23 @@ func TestNestedCallWaitsWhereASlotWillComeFree(t *testing.T) {
 		if err := r.Ready(r.Context()); err != nil {
 			r.Fatal(err)
 		}
-		r.nesting(1, host.Request{Tool: "echo"})
-		work := r.start(r.Context(), host.Request{Tool: "work"})
-		r.all([]<-chan error{r.start(r.Context(), host.Request{Tool: "ask", Payload: []byte("nest")}), work})
+		r.nesting(1, driver.Request{Tool: "echo"})
+		work := r.start(r.Context(), driver.Request{Tool: "work"})
+		r.all([]<-chan error{r.start(r.Context(), driver.Request{Tool: "ask", Payload: []byte("nest")}), work})
 	})
 }
 
 func TestNestedCallWaitsForAWorkerThatStarts(t *testing.T) {
 	slow := func(c *host.Config, l *hosttest.Launcher) {
-		l.OnLaunch = func(_ context.Context, _ host.Spec, n int) error {
+		l.OnLaunch = func(_ context.Context, _ driver.Spec, n int) error {
 			time.Sleep(time.Duration(n-1) * time.Second)
 			return nil
 		}
 	}
 	inBubble(t, slow, func(r *rig) {
-		r.must(host.Request{Tool: "echo"})
-		r.nesting(1, host.Request{Tool: "echo"})
-		took := timed(func() { r.must(host.Request{Tool: "ask", Payload: []byte("nest")}) })
+		r.must(driver.Request{Tool: "echo"})
+		r.nesting(1, driver.Request{Tool: "echo"})
+		took := timed(func() { r.must(driver.Request{Tool: "ask", Payload: []byte("nest")}) })
 		if took != time.Second {
 			r.Errorf("took %s, want the second until the other worker is there", took)
 		}

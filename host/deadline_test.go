@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -19,7 +20,7 @@ func (r *rig) wantOwnDeadline(operation func(context.Context) error) error {
 	r.Helper()
 	patient, cancel := context.WithTimeout(r.Context(), time.Minute)
 	defer cancel()
-	running := r.start(patient, host.Request{Tool: "work", Session: "s"})
+	running := r.start(patient, driver.Request{Tool: "work", Session: "s"})
 	first := operation(r.Context())
 	r.wantReason(first, errdefs.Deadline)
 	if err := operation(patient); err != nil {

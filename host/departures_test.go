@@ -18,8 +18,10 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/balance"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -48,9 +50,9 @@ var departures = []departure{
 		return err
 	}},
 	{name: "removed pool", bring: func(d *departureRun) error {
-		pool := d.config()
+		conf := d.config()
 		err := d.ChangePools(d.Context(), nil)
-		return cmp.Or(err, d.ChangePools(d.Context(), []host.PoolConfig{pool}))
+		return cmp.Or(err, d.ChangePools(d.Context(), []pool.Config{conf}))
 	}},
 	{name: "upgrade", bring: func(d *departureRun) error {
 		err := d.leave("ml")
@@ -183,14 +185,14 @@ type departureRun struct {
 
 	mu    sync.Mutex // guards the fields below, and log
 	began time.Time
-	homes []host.WorkerID
-	hooks map[host.WorkerID]string
+	homes []driver.WorkerID
+	hooks map[driver.WorkerID]string
 }
 
 func (d *departureRun) record(t *testing.T) string {
 	t.Helper()
 	d.adapter.onHook, d.adapter.endsWrite = d.onHook, true
-	d.registry, d.hooks = checkpoint.NewLocal(0), map[host.WorkerID]string{}
+	d.registry, d.hooks = checkpoint.NewLocal(0), map[driver.WorkerID]string{}
 	if d.inCluster {
 		d.nodes = newNodes(t, 2, func(_ string, c *host.Config, l *hosttest.Launcher) { d.configure(c, l) })
 		d.rig = d.nodes.rigs["n1"]
@@ -215,7 +217,7 @@ func (d *departureRun) record(t *testing.T) string {
 
 func (d *departureRun) configure(c *host.Config, l *hosttest.Launcher) {
 	d.adapter.adapter(d.rig)(c, l)
-	l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "long"}, Run: takes(12300 * time.Millisecond)})
+	l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "long"}, Run: takes(12300 * time.Millisecond)})
 	c.Logger = hclog.New(&hclog.LoggerOptions{Output: &d.log, Mutex: &d.mu, Level: hclog.Error})
 	if node, ok := c.Registry.(*hosttest.Node); ok {
 		c.Registry = nodeWithMemories{node, &d.records}
@@ -259,11 +261,11 @@ func (d *departureRun) answerTo(text string) string {
 func (d *departureRun) begin() {
 	home := d.launcher.Live()[0]
 	d.mu.Lock()
-	d.began, d.homes = time.Now(), []host.WorkerID{home.Spec.Worker}
+	d.began, d.homes = time.Now(), []driver.WorkerID{home.Spec.Worker}
 	d.mu.Unlock()
 	switch d.worker {
 	case "busy":
-		d.start(d.Context(), host.Request{Tool: "long"})
+		d.start(d.Context(), driver.Request{Tool: "long"})
 	case "dead":
 		home.Crash()
 		time.Sleep(time.Millisecond)
@@ -305,7 +307,7 @@ func (d *departureRun) onHook(name string, c *hosttest.Call) error {
 	return nil
 }
 
-func (d *departureRun) note(hook string, w host.WorkerID) (isFirstHome bool) {
+func (d *departureRun) note(hook string, w driver.WorkerID) (isFirstHome bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.homes == nil {

@@ -2,8 +2,8 @@
 // or another one, runs the call there, retries it where that is safe, and moves sessions between nodes. Workers of one
 // adapter are in package host/pool, and the life of sessions is in host/internal/sessions.
 //
-// What the engine needs from outside is declared in host/driver: [Launcher] and [Worker],
-// [Registry], [Peers]. It starts no process, and knows nothing of go-plugin, Raft or disks.
+// What the engine needs from outside is declared in host/driver: [driver.Launcher] and [driver.Worker],
+// [driver.Registry], [driver.Peers]. It starts no process, and knows nothing of go-plugin, Raft or disks.
 //
 // A backend gives the engine other workers, registries or doors.
 //

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -17,9 +19,9 @@ func threads(slots int) func(*host.Config, *hosttest.Launcher) {
 
 func TestNeighboursOfAStuckCallMayEndBeforeTheirWorkerIsKilled(t *testing.T) {
 	inBubble(t, threads(4), func(r *rig) {
-		c := r.open(host.Request{Tool: "stuck"})
+		c := r.open(driver.Request{Tool: "stuck"})
 		first := r.launcher.Worker(c.Worker())
-		brief := r.start(r.Context(), host.Request{Tool: "work"}) // a second
+		brief := r.start(r.Context(), driver.Request{Tool: "work"}) // a second
 		c.Close()
 		time.Sleep(600 * time.Millisecond)
 		if s := r.settled(); s.Ready != 0 || s.Busy != 2 {
@@ -34,14 +36,14 @@ func TestNeighboursOfAStuckCallMayEndBeforeTheirWorkerIsKilled(t *testing.T) {
 		if took != 400*time.Millisecond {
 			r.Errorf("the worker lived for %s, want no longer than its last call", took)
 		}
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 	})
 }
 
 func TestNeighbourThatOutlastsItsGraceIsEvicted(t *testing.T) {
 	inBubble(t, threads(4), func(r *rig) {
-		c := r.open(host.Request{Tool: "stuck"})
-		other := r.start(r.Context(), host.Request{Tool: "busy"}) // ten seconds
+		c := r.open(driver.Request{Tool: "stuck"})
+		other := r.start(r.Context(), driver.Request{Tool: "busy"}) // ten seconds
 		c.Close()
 		took := timed(func() {
 			e := r.wantReason(<-other, errdefs.WorkerCrashed)
@@ -58,19 +60,19 @@ func TestNeighbourThatOutlastsItsGraceIsEvicted(t *testing.T) {
 
 func TestEvictedCallIsRerunWhenItIsIdempotent(t *testing.T) {
 	inBubble(t, threads(4), func(r *rig) {
-		c := r.open(host.Request{Tool: "stuck"})
-		other := r.start(r.Context(), host.Request{Tool: "busy", Idempotent: true})
+		c := r.open(driver.Request{Tool: "stuck"})
+		other := r.start(r.Context(), driver.Request{Tool: "busy", Idempotent: true})
 		c.Close()
 		if err := <-other; err != nil {
 			r.Error(err)
 		}
-		r.wantEvents(host.EventCallRetried, 1)
+		r.wantEvents(pool.EventCallRetried, 1)
 	})
 }
 
 func TestStuckCallsDoNotWaitForEachOther(t *testing.T) {
 	inBubble(t, threads(4), func(r *rig) {
-		a, b := r.open(host.Request{Tool: "stuck"}), r.open(host.Request{Tool: "stuck"})
+		a, b := r.open(driver.Request{Tool: "stuck"}), r.open(driver.Request{Tool: "stuck"})
 		w := r.launcher.Worker(a.Worker())
 		a.Close()
 		time.Sleep(time.Second)
@@ -84,8 +86,8 @@ func TestStuckCallsDoNotWaitForEachOther(t *testing.T) {
 func TestNoNeighbourGraceKillsAtOnce(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) { threads(2)(c, l); c.Pools[0].NeighbourGrace = -1 }
 	inBubble(t, change, func(r *rig) {
-		c := r.open(host.Request{Tool: "stuck"})
-		other := r.start(r.Context(), host.Request{Tool: "busy"})
+		c := r.open(driver.Request{Tool: "stuck"})
+		other := r.start(r.Context(), driver.Request{Tool: "busy"})
 		c.Close()
 		if took := timed(func() { r.wantReason(<-other, errdefs.WorkerCrashed) }); took != 500*time.Millisecond {
 			r.Errorf("evicted after %s", took)

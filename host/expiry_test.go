@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -18,7 +19,7 @@ import (
 func (r *rig) wave(tool, name string, n int) (longest time.Duration) {
 	r.Helper()
 	for i := range n {
-		longest = max(longest, timed(func() { r.must(host.Request{Tool: tool, Session: host.SessionID(fmt.Sprint(name, i))}) }))
+		longest = max(longest, timed(func() { r.must(driver.Request{Tool: tool, Session: driver.SessionID(fmt.Sprint(name, i))}) }))
 	}
 	return longest
 }
@@ -35,7 +36,7 @@ func (r *rig) wantOpen(want int) {
 func TestSteadyStreamOfNewSessionsIsNeverRefused(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.SessionTTL, c.MaxSessions = 5*time.Minute, 3002 }, func(r *rig) {
 		for i := range 10 * 60 * 10 {
-			r.must(host.Request{Tool: "echo", Session: host.SessionID(fmt.Sprint(i))})
+			r.must(driver.Request{Tool: "echo", Session: driver.SessionID(fmt.Sprint(i))})
 			time.Sleep(time.Second / 10)
 		}
 	})
@@ -43,9 +44,9 @@ func TestSteadyStreamOfNewSessionsIsNeverRefused(t *testing.T) {
 
 func TestUseOfASessionPostponesItsRemovalToTheMoment(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		time.Sleep(time.Hour - time.Second)
-		r.must(host.Request{Tool: "busy", Session: "s"}) // It runs when the first hour ends.
+		r.must(driver.Request{Tool: "busy", Session: "s"}) // It runs when the first hour ends.
 		time.Sleep(time.Hour)
 		r.wantOpen(1)
 		time.Sleep(time.Millisecond)
@@ -54,15 +55,15 @@ func TestUseOfASessionPostponesItsRemovalToTheMoment(t *testing.T) {
 }
 
 // slowCloses is a registry in which each close is a write to a disk.
-type slowCloses struct{ *host.MemoryRegistry }
+type slowCloses struct{ *driver.MemoryRegistry }
 
-func (s slowCloses) CloseSession(ctx context.Context, id host.SessionID, expired bool) error {
+func (s slowCloses) CloseSession(ctx context.Context, id driver.SessionID, expired bool) error {
 	time.Sleep(10 * time.Millisecond)
 	return s.MemoryRegistry.CloseSession(ctx, id, expired)
 }
 
 func TestExpiredSessionsShareTheirWaitsForTheRegistry(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Registry = slowCloses{host.NewMemoryRegistry(0)} }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Registry = slowCloses{driver.NewMemoryRegistry(0)} }, func(r *rig) {
 		r.wave("echo", "s", 2000)
 		time.Sleep(time.Hour + 100*time.Millisecond)
 		r.wantOpen(0)
@@ -72,7 +73,7 @@ func TestExpiredSessionsShareTheirWaitsForTheRegistry(t *testing.T) {
 func TestExpiryIsTriedAgainUntilTheRegistryTakesIt(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		s.failing(errdefs.New(errdefs.NoQuorum, "no leader"))
 		time.Sleep(time.Hour + 10*time.Second)
 		if tries := s.counts()["close"]; tries < 2 || tries > 6 {
@@ -96,12 +97,12 @@ func TestSessionsOfARemovedPoolAllExpireInTime(t *testing.T) {
 
 // lateCloses is a registry that refuses each close before a time.
 type lateCloses struct {
-	*host.MemoryRegistry
+	*driver.MemoryRegistry
 
 	from time.Time
 }
 
-func (l lateCloses) CloseSession(ctx context.Context, id host.SessionID, expired bool) error {
+func (l lateCloses) CloseSession(ctx context.Context, id driver.SessionID, expired bool) error {
 	if time.Now().Before(l.from) {
 		return errdefs.New(errdefs.NoQuorum, "no leader")
 	}
@@ -111,7 +112,7 @@ func (l lateCloses) CloseSession(ctx context.Context, id host.SessionID, expired
 func TestFailedExpiryOfASessionWithoutAPoolIsTriedAgainSoon(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		next := r.restart(s, func(c *host.Config, _ *hosttest.Launcher) {
 			c.Pools[0].Name, c.Registry = "other", lateCloses{s.MemoryRegistry, time.Now().Add(time.Hour + 10*time.Second)}
 		})
@@ -133,7 +134,7 @@ func TestBacklogOfCloseHooksLosesNoneAndHoldsUpNoCall(t *testing.T) {
 		if longest := r.wave("echo", "new", sessions); longest > 2*hookTakes {
 			t.Errorf("a call has waited for %s", longest)
 		}
-		r.fails(host.Request{Tool: "echo", Session: "one too many"}, errdefs.SessionQuota)
+		r.fails(driver.Request{Tool: "echo", Session: "one too many"}, errdefs.SessionQuota)
 		time.Sleep(sessions * hookTakes)
 		r.wantOpen(sessions)
 		if hooks := d.taken(); len(hooks) != sessions {
@@ -170,8 +171,8 @@ func TestSleepersThatWaitForTheirLastWakeCountAgainstNoLimit(t *testing.T) {
 	})
 }
 
-func (r *rig) someSession(id host.SessionID) host.SessionID {
-	r.must(host.Request{Tool: "echo", Session: id})
+func (r *rig) someSession(id driver.SessionID) driver.SessionID {
+	r.must(driver.Request{Tool: "echo", Session: id})
 	return id
 }
 
@@ -184,10 +185,10 @@ func TestExpiredSessionsWhoseHooksFallBehindAreBounded(t *testing.T) {
 	}, func(r *rig) {
 		d.slow(20 * time.Second)
 		for i := range 2 * most {
-			r.must(host.Request{Tool: "echo", Session: host.SessionID(fmt.Sprint(i))})
+			r.must(driver.Request{Tool: "echo", Session: driver.SessionID(fmt.Sprint(i))})
 			time.Sleep(2 * time.Millisecond)
 		}
-		r.fails(host.Request{Tool: "echo", Session: "one too many"}, errdefs.SessionQuota)
+		r.fails(driver.Request{Tool: "echo", Session: "one too many"}, errdefs.SessionQuota)
 	})
 }
 
@@ -197,8 +198,8 @@ func TestCloseHookOfAnExpiredSessionOutwaitsALongCall(t *testing.T) {
 		d.hooked("close")(c, l)
 		c.SessionTTL, c.Pools[0].Size = time.Second, 1
 	}, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
-		r.must(host.Request{Tool: "busy"}) // It takes twice as long as queue_timeout.
+		r.must(driver.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "busy"}) // It takes twice as long as queue_timeout.
 		time.Sleep(time.Second)
 		d.want(r, "close moved=false s")
 	})

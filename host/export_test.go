@@ -10,13 +10,13 @@ import (
 )
 
 // MarkMemory lets a session with a home count as one that uses its memory, which takes a Python worker otherwise.
-func (h *Host) MarkMemory(id SessionID) {
+func (h *Host) MarkMemory(id driver.SessionID) {
 	s := h.sessions.Find(id)
 	s.SetMemoryAt(h.pools.Member(s.State().Record.Home))
 }
 
 // Depart has a session leave its worker, for a reason that no command of the host brings about.
-func (h *Host) Depart(ctx context.Context, id SessionID, why sessions.Reason) (hasLeft bool, err error) {
+func (h *Host) Depart(ctx context.Context, id driver.SessionID, why sessions.Reason) (hasLeft bool, err error) {
 	return h.sessions.Depart(ctx, id, why)
 }
 

@@ -13,7 +13,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -25,7 +27,7 @@ type starts struct {
 }
 
 func (s *starts) hook(l *hosttest.Launcher) {
-	l.OnStart = func(_ *hosttest.Worker, inv host.Invocation) error {
+	l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.order, s.at = append(s.order, string(inv.Payload)), append(s.at, time.Now())
@@ -40,9 +42,9 @@ func (s *starts) all() []string {
 }
 
 // quick is a pool of a 10 ms tool; beyond that, change alters it.
-func quick(s *starts, change func(*host.PoolConfig)) func(*host.Config, *hosttest.Launcher) {
+func quick(s *starts, change func(*pool.Config)) func(*host.Config, *hosttest.Launcher) {
 	return func(c *host.Config, l *hosttest.Launcher) {
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "quick"}, Run: takes(10 * time.Millisecond)})
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "quick"}, Run: takes(10 * time.Millisecond)})
 		c.Pools[0].QueueTimeout = time.Minute
 		if change != nil {
 			change(&c.Pools[0])
@@ -54,7 +56,7 @@ func quick(s *starts, change func(*host.PoolConfig)) func(*host.Config, *hosttes
 // TestFloodDelaysLightCallersByOneCallASlot has a caller with 64 calls under way
 // beside nine that make one after the other, on two slots.
 func TestFloodDelaysLightCallersByOneCallASlot(t *testing.T) {
-	for name, flood := range map[string]*host.Request{
+	for name, flood := range map[string]*driver.Request{
 		"caller":             {Tool: "quick", Payload: []byte("flood"), Caller: "flood"},
 		"concurrent session": {Tool: "quick", Payload: []byte("flood"), Session: "flood", Concurrent: true},
 	} {
@@ -74,7 +76,7 @@ func TestFloodDelaysLightCallersByOneCallASlot(t *testing.T) {
 
 // lightLatency gives the longest that a light call took, and how many calls of the
 // flood were started while one of them waited, at most.
-func lightLatency(t *testing.T, flood *host.Request) (longest time.Duration, ahead int) {
+func lightLatency(t *testing.T, flood *driver.Request) (longest time.Duration, ahead int) {
 	t.Helper()
 	var s starts
 	synctest.Test(t, func(t *testing.T) {
@@ -85,7 +87,7 @@ func lightLatency(t *testing.T, flood *host.Request) (longest time.Duration, ahe
 		var mu sync.Mutex
 		var all sync.WaitGroup
 		until := time.Now().Add(2 * time.Second)
-		loop := func(req host.Request, light bool) {
+		loop := func(req driver.Request, light bool) {
 			for time.Now().Before(until) {
 				t0 := time.Now()
 				if _, err := r.do(t.Context(), req); err != nil {
@@ -101,7 +103,7 @@ func lightLatency(t *testing.T, flood *host.Request) (longest time.Duration, ahe
 		}
 		for i := range 9 {
 			name := fmt.Sprint("light", i)
-			all.Go(func() { loop(host.Request{Tool: "quick", Payload: []byte(name), Caller: name}, true) })
+			all.Go(func() { loop(driver.Request{Tool: "quick", Payload: []byte(name), Caller: name}, true) })
 		}
 		for range 64 {
 			if flood != nil {
@@ -136,17 +138,17 @@ func (s *starts) between(begin time.Time, payload string) (n int) {
 
 // queued fills the only slot, has the requests wait in this order, and gives the
 // order in which they started.
-func queued(t *testing.T, change func(*host.PoolConfig), requests ...host.Request) []string {
+func queued(t *testing.T, change func(*pool.Config), requests ...driver.Request) []string {
 	t.Helper()
 	var s starts
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, quick(&s, func(c *host.PoolConfig) {
+		r := newRig(t, quick(&s, func(c *pool.Config) {
 			c.Size = 1
 			if change != nil {
 				change(c)
 			}
 		}))
-		all := []<-chan error{r.start(t.Context(), host.Request{Tool: "work", Payload: []byte("first")})}
+		all := []<-chan error{r.start(t.Context(), driver.Request{Tool: "work", Payload: []byte("first")})}
 		for _, req := range requests {
 			req.Tool = "quick"
 			all = append(all, r.start(t.Context(), req))
@@ -163,8 +165,8 @@ func queued(t *testing.T, change func(*host.PoolConfig), requests ...host.Reques
 	return s.all()[1:]
 }
 
-func by(caller string, n int) []host.Request {
-	return slices.Repeat([]host.Request{{Caller: caller, Payload: []byte(caller)}}, n)
+func by(caller string, n int) []driver.Request {
+	return slices.Repeat([]driver.Request{{Caller: caller, Payload: []byte(caller)}}, n)
 }
 
 func TestCallersTakeTurns(t *testing.T) {
@@ -177,7 +179,7 @@ func TestCallersTakeTurns(t *testing.T) {
 
 func TestWeightsShareTheSlots(t *testing.T) {
 	t.Parallel()
-	weights := func(c *host.PoolConfig) { c.Weights = map[string]int{"a": 3} }
+	weights := func(c *pool.Config) { c.Weights = map[string]int{"a": 3} }
 	got := queued(t, weights, slices.Concat(by("a", 8), by("b", 4))...)
 	if d := cmp.Diff(strings.Split("a a a b a a a b a a b b", " "), got); d != "" {
 		t.Errorf("order (-want +got):\n%s", d)
@@ -186,8 +188,8 @@ func TestWeightsShareTheSlots(t *testing.T) {
 
 func TestSessionsAreCallersOfTheirOwn(t *testing.T) {
 	t.Parallel()
-	in := func(s host.SessionID) host.Request { return host.Request{Session: s, Payload: []byte(s)} }
-	got := queued(t, nil, slices.Concat(by("x", 3), []host.Request{in("s"), in("t")})...)
+	in := func(s driver.SessionID) driver.Request { return driver.Request{Session: s, Payload: []byte(s)} }
+	got := queued(t, nil, slices.Concat(by("x", 3), []driver.Request{in("s"), in("t")})...)
 	if d := cmp.Diff(strings.Split("x s t x x", " "), got); d != "" {
 		t.Errorf("order (-want +got):\n%s", d)
 	}
@@ -195,8 +197,8 @@ func TestSessionsAreCallersOfTheirOwn(t *testing.T) {
 
 func TestHigherClassesGoFirstAndLowerOnesAreNotStarved(t *testing.T) {
 	t.Parallel()
-	class := func(name string, p host.Priority, n int) []host.Request {
-		return slices.Repeat([]host.Request{{Caller: name, Payload: []byte(name), Priority: p}}, n)
+	class := func(name string, p driver.Priority, n int) []driver.Request {
+		return slices.Repeat([]driver.Request{{Caller: name, Payload: []byte(name), Priority: p}}, n)
 	}
 	got := queued(t, nil, slices.Concat(class("low", -1, 2), class("normal", 0, 3), class("high", 1, 40))...)
 	at := func(name string) (places []int) {
@@ -221,14 +223,14 @@ func TestNestedCallsGoBeforeNewOnes(t *testing.T) {
 	inBubble(t, quick(&s, nil), func(r *rig) {
 		r.offer("nest", true, func(ctx context.Context, _ []byte) ([]byte, error) {
 			time.Sleep(time.Millisecond) // until the others wait
-			return r.do(ctx, host.Request{Tool: "quick", Payload: []byte("nested"), Caller: "nested", Priority: host.PriorityLow})
+			return r.do(ctx, driver.Request{Tool: "quick", Payload: []byte("nested"), Caller: "nested", Priority: driver.PriorityLow})
 		})
 		all := []<-chan error{
-			r.start(r.Context(), host.Request{Tool: "ask", Payload: []byte("nest")}),
-			r.start(r.Context(), host.Request{Tool: "quick", Payload: []byte("other")}),
+			r.start(r.Context(), driver.Request{Tool: "ask", Payload: []byte("nest")}),
+			r.start(r.Context(), driver.Request{Tool: "quick", Payload: []byte("other")}),
 		}
 		for range 3 {
-			all = append(all, r.start(r.Context(), host.Request{Tool: "quick", Payload: []byte("new"), Priority: host.PriorityHigh}))
+			all = append(all, r.start(r.Context(), driver.Request{Tool: "quick", Payload: []byte("new"), Priority: driver.PriorityHigh}))
 		}
 		for _, done := range all {
 			if err := <-done; err != nil {
@@ -244,14 +246,14 @@ func TestNestedCallsGoBeforeNewOnes(t *testing.T) {
 func TestFullQueueIsToldOnceASecond(t *testing.T) {
 	full := func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size, c.Pools[0].QueueSize = 1, -1 }
 	inBubble(t, full, func(r *rig) {
-		r.start(r.Context(), host.Request{Tool: "busy"})
+		r.start(r.Context(), driver.Request{Tool: "busy"})
 		for range 250 {
-			r.fails(host.Request{Tool: "echo"}, errdefs.QueueFull)
+			r.fails(driver.Request{Tool: "echo"}, errdefs.QueueFull)
 			time.Sleep(10 * time.Millisecond)
 		}
 		told := 0
 		for _, e := range r.settled().Events {
-			if e.Kind == host.EventQueueFull {
+			if e.Kind == pool.EventQueueFull {
 				told++
 			}
 		}
@@ -263,11 +265,11 @@ func TestFullQueueIsToldOnceASecond(t *testing.T) {
 
 func TestRequestThatAsksForNonsenseIsRefused(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		for _, req := range []host.Request{
+		for _, req := range []driver.Request{
 			{Tool: "echo", Priority: 2},
 			{Tool: "echo", Priority: -2},
 			{Tool: "echo", Session: "s", Affinity: "sticky"},
-			{Tool: "echo", Affinity: host.AffinityStrictQueue},
+			{Tool: "echo", Affinity: driver.AffinityStrictQueue},
 			{Tool: "echo", Concurrent: true},
 			{Tool: "echo", Caller: strings.Repeat("x", 257)},
 			{Tool: "echo", Caller: "\xff"},

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -52,7 +54,7 @@ func newRig(t *testing.T, change func(*host.Config, *hosttest.Launcher), beforeR
 	cfg := host.Config{
 		Node:     "n1",
 		Launcher: l,
-		Pools:    []host.PoolConfig{{Name: "ml", Command: host.Command{Path: "fake", Adapter: "fake.py"}, Size: 2}},
+		Pools:    []pool.Config{{Name: "ml", Command: driver.Command{Path: "fake", Adapter: "fake.py"}, Size: 2}},
 	}
 	if change != nil {
 		change(&cfg, l)
@@ -85,7 +87,7 @@ func newRig(t *testing.T, change func(*host.Config, *hosttest.Launcher), beforeR
 // crash kills its worker, ask calls the host tool that its payload names.
 func tools() []hosttest.Tool {
 	plain := func(name string, run func(ctx context.Context, c *hosttest.Call) ([]byte, error)) hosttest.Tool {
-		return hosttest.Tool{Tool: host.Tool{Name: name}, Run: run}
+		return hosttest.Tool{Tool: driver.Tool{Name: name}, Run: run}
 	}
 	return []hosttest.Tool{
 		plain("echo", func(_ context.Context, c *hosttest.Call) ([]byte, error) { return c.Payload, nil }),
@@ -100,7 +102,7 @@ func tools() []hosttest.Tool {
 		plain("ask", func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 			return c.Host(ctx, string(c.Payload), nil)
 		}),
-		{Tool: host.Tool{Name: "count", Stream: true}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		{Tool: driver.Tool{Name: "count", Stream: true}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 			for _, b := range []string{"1", "2", "3"} {
 				if err := c.Emit(ctx, []byte(b)); err != nil {
 					return nil, err
@@ -108,7 +110,7 @@ func tools() []hosttest.Tool {
 			}
 			return nil, nil
 		}},
-		{Tool: host.Tool{Name: "join", InputStream: "parts"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		{Tool: driver.Tool{Name: "join", InputStream: "parts"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 			var all []byte
 			for {
 				b, err := c.Next(ctx)
@@ -133,7 +135,7 @@ func takes(d time.Duration) func(context.Context, *hosttest.Call) ([]byte, error
 }
 
 // do runs a call to its end.
-func (r *rig) do(ctx context.Context, req host.Request) ([]byte, error) {
+func (r *rig) do(ctx context.Context, req driver.Request) ([]byte, error) {
 	c, err := r.Open(ctx, req)
 	if err != nil {
 		return nil, err
@@ -147,7 +149,7 @@ func (r *rig) do(ctx context.Context, req host.Request) ([]byte, error) {
 	}
 }
 
-func (r *rig) must(req host.Request) []byte {
+func (r *rig) must(req driver.Request) []byte {
 	r.Helper()
 	out, err := r.do(r.Context(), req)
 	if err != nil {
@@ -156,7 +158,7 @@ func (r *rig) must(req host.Request) []byte {
 	return out
 }
 
-func (r *rig) open(req host.Request) *host.Call {
+func (r *rig) open(req driver.Request) *host.Call {
 	r.Helper()
 	c, err := r.Open(r.Context(), req)
 	if err != nil {
@@ -166,7 +168,7 @@ func (r *rig) open(req host.Request) *host.Call {
 }
 
 // start runs a call in a goroutine; the channel gives its outcome.
-func (r *rig) start(ctx context.Context, req host.Request) <-chan error {
+func (r *rig) start(ctx context.Context, req driver.Request) <-chan error {
 	out := make(chan error, 1)
 	go func() {
 		_, err := r.do(ctx, req)
@@ -180,7 +182,7 @@ func (r *rig) start(ctx context.Context, req host.Request) <-chan error {
 // may leave it at that.
 type seen errdefs.Error
 
-func (r *rig) fails(req host.Request, want errdefs.Reason) *seen {
+func (r *rig) fails(req driver.Request, want errdefs.Reason) *seen {
 	r.Helper()
 	_, err := r.do(r.Context(), req)
 	return r.wantReason(err, want)
@@ -204,7 +206,7 @@ func (r *rig) wantRan(e *seen, want bool) {
 }
 
 // settled waits until nothing moves and returns the first pool's status.
-func (r *rig) settled() host.PoolStatus {
+func (r *rig) settled() pool.Status {
 	synctest.Wait()
 	return r.Status().Pools[0]
 }

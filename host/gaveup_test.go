@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/breaker"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -21,8 +23,8 @@ func stubborn(c *host.Config, l *hosttest.Launcher) {
 		return nil, context.Canceled
 	}
 	l.Tools = append(l.Tools,
-		hosttest.Tool{Tool: host.Tool{Name: "limited", Timeout: time.Minute}, Run: run},
-		hosttest.Tool{Tool: host.Tool{Name: "killable", Cancel: "kill"}, Run: run})
+		hosttest.Tool{Tool: driver.Tool{Name: "limited", Timeout: time.Minute}, Run: run},
+		hosttest.Tool{Tool: driver.Tool{Name: "killable", Cancel: "kill"}, Run: run})
 }
 
 func TestCallersThatGiveUpNeverCloseThePool(t *testing.T) {
@@ -37,11 +39,11 @@ func TestCallersThatGiveUpNeverCloseThePool(t *testing.T) {
 					r.Fatalf("after a cancel of %s: %+v", tool, s)
 				}
 				ctx, cancel := context.WithTimeout(r.Context(), time.Second)
-				r.wantReason(<-r.start(ctx, host.Request{Tool: tool}), errdefs.Deadline)
+				r.wantReason(<-r.start(ctx, driver.Request{Tool: tool}), errdefs.Deadline)
 				cancel()
 			}
 		}
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 	})
 }
 
@@ -50,9 +52,9 @@ func TestKillsForAToolsOwnTimeoutOpenTheBreaker(t *testing.T) {
 		ctx, cancel := context.WithTimeout(r.Context(), time.Hour)
 		defer cancel()
 		for range 3 {
-			r.wantReason(<-r.start(ctx, host.Request{Tool: "limited"}), errdefs.Deadline)
+			r.wantReason(<-r.start(ctx, driver.Request{Tool: "limited"}), errdefs.Deadline)
 		}
 		time.Sleep(time.Second)
-		r.wantBreaker(host.BreakerOpen)
+		r.wantBreaker(breaker.Open)
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -31,31 +32,31 @@ func (f *fickle) set(lost bool, move, bind error) {
 	f.lost, f.fail, f.bind = lost, move, bind
 }
 
-func (f *fickle) MoveSession(ctx context.Context, id host.SessionID, from uint64, to host.Owner) (host.Session, error) {
+func (f *fickle) MoveSession(ctx context.Context, id driver.SessionID, from uint64, to driver.Owner) (driver.Session, error) {
 	f.mu.Lock()
 	lost, fail := f.lost, f.fail
 	f.mu.Unlock()
 	if fail != nil && !lost {
-		return host.Session{}, fail
+		return driver.Session{}, fail
 	}
 	s, err := f.Node.MoveSession(ctx, id, from, to)
 	if lost {
-		return host.Session{}, fail
+		return driver.Session{}, fail
 	}
 	return s, err
 }
 
-func (f *fickle) BindSession(ctx context.Context, id host.SessionID, home host.WorkerID, from uint64) (host.Session, error) {
+func (f *fickle) BindSession(ctx context.Context, id driver.SessionID, home driver.WorkerID, from uint64) (driver.Session, error) {
 	f.mu.Lock()
 	fail := f.bind
 	f.mu.Unlock()
 	if fail != nil {
-		return host.Session{}, fail
+		return driver.Session{}, fail
 	}
 	return f.Node.BindSession(ctx, id, home, from)
 }
 
-func (n *owners) owner(id string) host.Owner {
+func (n *owners) owner(id string) driver.Owner {
 	self, _ := n.members[id].Self()
 	return self
 }
@@ -70,9 +71,9 @@ func (n *owners) handOver(from, to string) {
 func TestPlannedMoveFinishesTheCallAndTakesAlongWhatTheWorkerSaves(t *testing.T) {
 	d := newDiaries(2)
 	bubbleOfOwners(t, 2, d.hooked(allHooks...), func(n *owners) {
-		n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
-		running := n.rigs["n1"].start(n.Context(), host.Request{Tool: "work", Session: noteds})
-		waiting := n.rigs["n1"].start(n.Context(), host.Request{Tool: noted, Session: noteds})
+		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
+		running := n.rigs["n1"].start(n.Context(), driver.Request{Tool: "work", Session: noteds})
+		waiting := n.rigs["n1"].start(n.Context(), driver.Request{Tool: noted, Session: noteds})
 		took := timed(func() { n.handOver("n1", "n2") })
 		if took != time.Second {
 			n.Errorf("it took %s, want as long as the call that ran", took)
@@ -82,7 +83,7 @@ func TestPlannedMoveFinishesTheCallAndTakesAlongWhatTheWorkerSaves(t *testing.T)
 				n.Error(err)
 			}
 		}
-		n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 		d.want(n, "n1", "open s", "noted s", "save s", "close moved=true s")
 		d.want(n, "n2", "restore state=map[] saved=saved by s s", "noted s", "noted s")
 		if got := len(n.rigs["n1"].launcher.Workers()); got != 2 {
@@ -94,7 +95,7 @@ func TestPlannedMoveFinishesTheCallAndTakesAlongWhatTheWorkerSaves(t *testing.T)
 func TestResultArrivesAlthoughItsSessionHasMovedAndItsNodeDrains(t *testing.T) {
 	bubbleOfOwners(t, 3, nil, func(n *owners) {
 		n.opened("s", "n1")
-		running := n.rigs["n2"].start(n.Context(), host.Request{Tool: "work", Session: "s"})
+		running := n.rigs["n2"].start(n.Context(), driver.Request{Tool: "work", Session: "s"})
 		n.members["n1"].SetDraining(true)
 		after(n.T, 500*time.Millisecond, func() { n.members["n1"].SetDelay(time.Second) }) // the result is on its way for long
 		if err := n.rigs["n1"].HandOverSession(n.Context(), "s", n.owner("n3")); err != nil {
@@ -109,10 +110,10 @@ func TestResultArrivesAlthoughItsSessionHasMovedAndItsNodeDrains(t *testing.T) {
 func TestSavedBytesThatWereNotRestoredGoAlongWithTheNextMove(t *testing.T) {
 	d := newDiaries(3)
 	bubbleOfOwners(t, 3, d.hooked(allHooks...), func(n *owners) {
-		n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 		n.handOver("n1", "n2")
 		n.handOver("n2", "n3")
-		n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 		d.want(n, "n2")
 		d.want(n, "n3", "restore state=map[] saved=saved by s s", "noted s")
 	})
@@ -121,12 +122,12 @@ func TestSavedBytesThatWereNotRestoredGoAlongWithTheNextMove(t *testing.T) {
 func TestFailedRestoreHookRunsAgainWithTheSameBytes(t *testing.T) {
 	d := newDiaries(2)
 	bubbleOfOwners(t, 2, d.hooked(allHooks...), func(n *owners) {
-		n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 		n.handOver("n1", "n2")
 		d["n2"].failing("restore", errdefs.New(errdefs.PythonException, "ValueError: no"))
-		n.rigs["n2"].fails(host.Request{Tool: noted, Session: noteds}, errdefs.PythonException)
+		n.rigs["n2"].fails(driver.Request{Tool: noted, Session: noteds}, errdefs.PythonException)
 		d["n2"].failing("restore", nil)
-		n.rigs["n2"].must(host.Request{Tool: noted, Session: noteds})
+		n.rigs["n2"].must(driver.Request{Tool: noted, Session: noteds})
 		again := "restore state=map[] saved=saved by s s"
 		d.want(n, "n2", again, again, "noted s")
 	})
@@ -146,9 +147,9 @@ func TestSessionWhoseHookFailsToSaveMovesAllTheSame(t *testing.T) {
 					change(d[id], c)
 				}
 			}, func(n *owners) {
-				n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+				n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 				n.handOver("n1", "n2")
-				n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+				n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 				d.want(n, "n2", "restore state=map[] saved=%!s(<nil>) s", "noted s")
 			})
 		})
@@ -172,17 +173,17 @@ func TestEveryPlannedMoveWaitsForABusyWorker(t *testing.T) {
 			bubbleOfOwners(t, 2, func(id string, c *host.Config, l *hosttest.Launcher) {
 				d.hooked("save", "restore")(id, c, l)
 				c.Pools[0].Size = 1
-				l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "report"}, Run: takes(20 * time.Second)})
+				l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "report"}, Run: takes(20 * time.Second)})
 			}, func(n *owners) {
-				n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
-				busy := n.rigs["n1"].start(n.Context(), host.Request{Tool: "report"})
+				n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
+				busy := n.rigs["n1"].start(n.Context(), driver.Request{Tool: "report"})
 				impatient, cancel := context.WithTimeout(n.Context(), 8*time.Second)
 				defer cancel()
 				n.rigs["n1"].wantReason(move(impatient, n), errdefs.Deadline)
 				if err := errors.Join(move(n.Context(), n), <-busy); err != nil {
 					n.Fatal(err)
 				}
-				n.rigs["n2"].must(host.Request{Tool: noted, Session: noteds})
+				n.rigs["n2"].must(driver.Request{Tool: noted, Session: noteds})
 				d.want(n, "n2", "restore state=map[] saved=saved by s s", "noted s")
 			})
 		})
@@ -206,7 +207,7 @@ func TestMoveByHandIsRefusedIfALimitWouldDropWhatIsSaved(t *testing.T) {
 					c.change(d[id], cfg)
 				}
 			}, func(n *owners) {
-				n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+				n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 				for _, via := range n.rigs {
 					_, err := via.MoveSession(n.Context(), noteds, n.room("n2"))
 					if errdefs.ReasonOf(err) != errdefs.Conflict || !strings.Contains(err.Error(), c.knob) {
@@ -215,7 +216,7 @@ func TestMoveByHandIsRefusedIfALimitWouldDropWhatIsSaved(t *testing.T) {
 						n.Errorf("the hint is %q", hint)
 					}
 				}
-				n.rigs["n2"].must(host.Request{Tool: noted, Session: noteds})
+				n.rigs["n2"].must(driver.Request{Tool: noted, Session: noteds})
 				d.want(n, "n2")
 			})
 		})
@@ -233,11 +234,11 @@ func TestMoveWithoutSaveAcceptsTheLossOfWhatExceedsALimit(t *testing.T) {
 					cfg.MaxSaved = 3
 				}
 			}, func(n *owners) {
-				n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+				n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 				if _, err := n.rigs["n1"].MoveSession(n.Context(), noteds, n.room("n2")); err != nil {
 					n.Fatal(err)
 				}
-				n.rigs["n2"].must(host.Request{Tool: noted, Session: noteds})
+				n.rigs["n2"].must(driver.Request{Tool: noted, Session: noteds})
 				if got := len(n.rigs["n2"].sessionsOf()); got != 1 {
 					n.Errorf("n2 has %d sessions", got)
 				}
@@ -267,14 +268,14 @@ func TestStuckSaveEndsBeforeTheSessionMoves(t *testing.T) {
 func TestMoveThatIsRefusedLeavesTheSessionWhereItIs(t *testing.T) {
 	d := newDiaries(3)
 	bubbleOfOwners(t, 3, d.hooked(allHooks...), func(n *owners) {
-		n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 		gone := n.owner("n2")
 		n.members["n2"].Register()
 		n.rigs["n1"].wantReason(n.rigs["n1"].HandOverSession(n.Context(), noteds, gone), errdefs.Fenced)
-		n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 		d.want(n, "n1", "open s", "noted s", "save s", "noted s") // no restore: it never left
 		n.lose("n1", "n2")
-		n.rigs["n2"].must(host.Request{Tool: noted, Session: noteds})
+		n.rigs["n2"].must(driver.Request{Tool: noted, Session: noteds})
 		d.want(n, "n2", "restore state=map[] saved=%!s(<nil>) s", "noted s") // what was saved had been taken back
 	})
 }
@@ -285,11 +286,11 @@ func TestSessionWithMemoryStaysIfItsSaveHookIsRefused(t *testing.T) {
 			d := newDiaries(2)
 			bubbleOfOwners(t, 2, d.hooked(allHooks...), func(n *owners) {
 				r := n.rigs["n1"]
-				r.must(host.Request{Tool: noted, Session: noteds})
+				r.must(driver.Request{Tool: noted, Session: noteds})
 				r.MarkMemory(noteds)
 				d["n1"].failing("save", errdefs.New(reason, "refused"))
 				r.wantReason(r.HandOverSession(n.Context(), noteds, n.owner("n2")), reason)
-				n.rigs["n2"].must(host.Request{Tool: noted, Session: noteds})
+				n.rigs["n2"].must(driver.Request{Tool: noted, Session: noteds})
 				d.want(n, "n1", "open s", "noted s", "save s", "noted s")
 			})
 		})
@@ -317,7 +318,7 @@ func TestCallsWaitUntilItIsKnownWhetherTheirSessionHasMoved(t *testing.T) {
 				before := n.runs("n1")
 				ctx, cancel := within(time.Minute)
 				defer cancel()
-				waiting := n.rigs["n1"].start(ctx, host.Request{Tool: "echo", Session: "s"})
+				waiting := n.rigs["n1"].start(ctx, driver.Request{Tool: "echo", Session: "s"})
 				time.Sleep(2 * time.Second)
 				if !made && n.runs("n1") != before {
 					n.Error("a call ran although the session may be another's")
@@ -339,11 +340,11 @@ func TestAllSessionsOfANodeAreHandedOver(t *testing.T) {
 	bubbleOfOwners(t, 3, d.hooked(allHooks...), func(n *owners) {
 		const count = 60
 		for i := range count {
-			n.rigs["n1"].must(host.Request{Tool: "echo", Session: host.SessionID(fmt.Sprint("s", i)), Affinity: host.AffinityStrictQueue})
+			n.rigs["n1"].must(driver.Request{Tool: "echo", Session: driver.SessionID(fmt.Sprint("s", i)), Affinity: driver.AffinityStrictQueue})
 		}
 		var calls []<-chan error
 		for i := range 4 {
-			calls = append(calls, n.rigs["n1"].start(n.Context(), host.Request{Tool: "work", Session: host.SessionID(fmt.Sprint("s", i))}))
+			calls = append(calls, n.rigs["n1"].start(n.Context(), driver.Request{Tool: "work", Session: driver.SessionID(fmt.Sprint("s", i))}))
 		}
 		moved, left, err := n.rigs["n1"].HandOver(n.Context())
 		if moved != count || left != 0 || err != nil {
@@ -375,7 +376,7 @@ func TestSessionsWithoutAPlaceStay(t *testing.T) {
 	bubbleOfOwners(t, 2, nil, func(n *owners) {
 		n.members["n2"].SetRoom("ml", 2)
 		for i := range 5 {
-			n.opened(host.SessionID(fmt.Sprint("s", i)), "n1")
+			n.opened(driver.SessionID(fmt.Sprint("s", i)), "n1")
 		}
 		moved, left, err := n.rigs["n1"].HandOver(n.Context())
 		if moved != 2 || left != 3 {
@@ -383,7 +384,7 @@ func TestSessionsWithoutAPlaceStay(t *testing.T) {
 		}
 		n.rigs["n1"].wantReason(err, errdefs.SessionQuota)
 		for i := range 5 {
-			n.rigs["n1"].must(host.Request{Tool: "echo", Session: host.SessionID(fmt.Sprint("s", i))})
+			n.rigs["n1"].must(driver.Request{Tool: "echo", Session: driver.SessionID(fmt.Sprint("s", i))})
 		}
 	})
 }
@@ -391,7 +392,7 @@ func TestSessionsWithoutAPlaceStay(t *testing.T) {
 func TestHandOverEndsWithItsContext(t *testing.T) {
 	bubbleOfOwners(t, 2, nil, func(n *owners) {
 		n.opened("s", "n1")
-		running := n.rigs["n1"].start(n.Context(), host.Request{Tool: "busy", Session: "s"})
+		running := n.rigs["n1"].start(n.Context(), driver.Request{Tool: "busy", Session: "s"})
 		ctx, cancel := within(time.Second)
 		defer cancel()
 		moved, left, err := n.rigs["n1"].HandOver(ctx)
@@ -402,7 +403,7 @@ func TestHandOverEndsWithItsContext(t *testing.T) {
 		if err := <-running; err != nil {
 			n.Error(err)
 		}
-		n.rigs["n1"].must(host.Request{Tool: "echo", Session: "s"})
+		n.rigs["n1"].must(driver.Request{Tool: "echo", Session: "s"})
 	})
 }
 
@@ -445,7 +446,7 @@ func TestOnlyTheOwnerHandsASessionOver(t *testing.T) {
 func TestMoveToANodeThatIsNotReachedDoesNotHappen(t *testing.T) {
 	d := newDiaries(2)
 	bubbleOfOwners(t, 2, d.hooked("save"), func(n *owners) {
-		n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 		n.members["n2"].SetReachable(false)
 		took := timed(func() {
 			n.rigs["n1"].wantReason(n.rigs["n1"].HandOverSession(n.Context(), noteds, n.owner("n2")), errdefs.HostUnreachable)
@@ -453,7 +454,7 @@ func TestMoveToANodeThatIsNotReachedDoesNotHappen(t *testing.T) {
 		if took > 0 {
 			n.Errorf("it took %s", took)
 		}
-		n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 		d.want(n, "n1", "noted s", "save s", "noted s")
 	})
 }
@@ -461,7 +462,7 @@ func TestMoveToANodeThatIsNotReachedDoesNotHappen(t *testing.T) {
 func TestStopTriesTheNextNodeForASession(t *testing.T) {
 	d := newDiaries(3)
 	bubbleOfOwners(t, 3, d.hooked("save"), func(n *owners) {
-		n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 		n.members["n2"].SetReachable(false)
 		if moved, left, err := n.rigs["n1"].HandOver(n.Context()); moved != 1 || left != 0 || err != nil {
 			n.Errorf("%d moved, %d left: %v", moved, left, err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -22,11 +23,11 @@ func TestCallsFollowTheirSessionToItsNextHome(t *testing.T) {
 		c.Pools[0].Retry.Attempts = 1
 	}, func(r *rig) {
 		r.ready()
-		home := r.opened(host.Request{Session: "s", Concurrent: true})
+		home := r.opened(driver.Request{Session: "s", Concurrent: true})
 		r.occupyAlone(home)
 		var waiting []<-chan error
 		for range 4 {
-			waiting = append(waiting, r.start(r.Context(), host.Request{Tool: "noted", Session: "s"}))
+			waiting = append(waiting, r.start(r.Context(), driver.Request{Tool: "noted", Session: "s"}))
 		}
 		d.want(r, "open s") // they wait, although two workers are free
 		took := timed(func() {
@@ -46,46 +47,46 @@ func TestCallsFollowTheirSessionToItsNextHome(t *testing.T) {
 func TestFullQueueRefusesNoCallThatFollowsItsSession(t *testing.T) {
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
 		waitsLong(c, l)
-		c.Pools[0].Size, c.Pools[0].QueueSize, c.Pools[0].Affinity = 1, 3, host.AffinityHome
+		c.Pools[0].Size, c.Pools[0].QueueSize, c.Pools[0].Affinity = 1, 3, driver.AffinityHome
 		l.OnLaunch = launchTakes(time.Second)
 	}, func(r *rig) {
 		r.ready()
-		home := r.opened(host.Request{Session: "s", Concurrent: true})
+		home := r.opened(driver.Request{Session: "s", Concurrent: true})
 		r.occupyAlone(home)
 		var waiting []<-chan error
 		for range 3 {
-			waiting = append(waiting, r.start(r.Context(), host.Request{Tool: "echo", Session: "s"}))
+			waiting = append(waiting, r.start(r.Context(), driver.Request{Tool: "echo", Session: "s"}))
 		}
 		r.launcher.Worker(home).Crash()
 		synctest.Wait()
-		r.fails(host.Request{Tool: "echo"}, errdefs.QueueFull)
+		r.fails(driver.Request{Tool: "echo"}, errdefs.QueueFull)
 		r.all(waiting)
 	})
 }
 
 func TestCallOfAHomeWaitsNoLongerThanTheQueueTimeout(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Affinity = host.AffinityHome }, func(r *rig) {
-		home := r.opened(host.Request{Session: "s"})
+	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Affinity = driver.AffinityHome }, func(r *rig) {
+		home := r.opened(driver.Request{Session: "s"})
 		r.occupyAlone(home)
-		took := timed(func() { r.fails(host.Request{Tool: "echo", Session: "s"}, errdefs.QueueTimeout) })
+		took := timed(func() { r.fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.QueueTimeout) })
 		if took != 5*time.Second {
 			r.Errorf("took %s, want 5 s", took)
 		}
-		r.fails(host.Request{Tool: "echo", Session: "s", Affinity: host.AffinityStrictFailFast}, errdefs.WorkerBusy)
+		r.fails(driver.Request{Tool: "echo", Session: "s", Affinity: driver.AffinityStrictFailFast}, errdefs.WorkerBusy)
 		r.launcher.Worker(home).Crash()
 		synctest.Wait()
-		r.must(host.Request{Tool: "echo", Session: "s", Affinity: host.AffinityHint}) // asks for nothing here
+		r.must(driver.Request{Tool: "echo", Session: "s", Affinity: driver.AffinityHint}) // asks for nothing here
 	})
 }
 
 // TestCallNestedInItsHomesOnlySlotRunsElsewhere has a call wait for the slot that its own
 // caller holds. With the affinity hint it has always run.
 func TestCallNestedInItsHomesOnlySlotRunsElsewhere(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Affinity = host.AffinityHome }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Affinity = driver.AffinityHome }, func(r *rig) {
 		r.ready()
-		home := r.opened(host.Request{Session: "s", Concurrent: true})
+		home := r.opened(driver.Request{Session: "s", Concurrent: true})
 		r.offer("nest", true, func(ctx context.Context, _ []byte) ([]byte, error) {
-			c, err := r.Open(ctx, host.Request{Tool: "echo", Session: "s"})
+			c, err := r.Open(ctx, driver.Request{Tool: "echo", Session: "s"})
 			if err != nil {
 				return nil, err
 			}
@@ -95,17 +96,17 @@ func TestCallNestedInItsHomesOnlySlotRunsElsewhere(t *testing.T) {
 			_, err = c.Recv(ctx)
 			return nil, err
 		})
-		r.must(host.Request{Tool: "ask", Payload: []byte("nest"), Session: "s"})
+		r.must(driver.Request{Tool: "ask", Payload: []byte("nest"), Session: "s"})
 	})
 }
 
 func TestAffinityIsTheCallsThenTheConfiguredThenTheAdapters(t *testing.T) {
 	t.Parallel()
-	const hint, home, strict = host.AffinityHint, host.AffinityHome, host.AffinityStrictQueue
+	const hint, home, strict = driver.AffinityHint, driver.AffinityHome, driver.AffinityStrictQueue
 	for name, c := range map[string]struct {
-		call, configured, adapter host.Affinity
+		call, configured, adapter driver.Affinity
 		hooks                     bool
-		want                      host.Affinity
+		want                      driver.Affinity
 	}{
 		"nothing":                   {want: hint},
 		"hooks":                     {hooks: true, want: home},
@@ -123,7 +124,7 @@ func TestAffinityIsTheCallsThenTheConfiguredThenTheAdapters(t *testing.T) {
 				}
 				cfg.Pools[0].Affinity, l.Affinity = c.configured, c.adapter
 			}, func(r *rig) {
-				r.opened(host.Request{Session: "s", Affinity: c.call})
+				r.opened(driver.Request{Session: "s", Affinity: c.call})
 				if got := r.sessionsOf()[0].Affinity; got != c.want {
 					r.Errorf("its sessions are %s, want %s", got, c.want)
 				}
@@ -133,9 +134,9 @@ func TestAffinityIsTheCallsThenTheConfiguredThenTheAdapters(t *testing.T) {
 }
 
 // slowRegistry takes a second to open a session.
-type slowRegistry struct{ *host.MemoryRegistry }
+type slowRegistry struct{ *driver.MemoryRegistry }
 
-func (s slowRegistry) OpenSession(ctx context.Context, x host.Session) (host.Session, error) {
+func (s slowRegistry) OpenSession(ctx context.Context, x driver.Session) (driver.Session, error) {
 	time.Sleep(time.Second)
 	return s.MemoryRegistry.OpenSession(ctx, x)
 }
@@ -144,17 +145,17 @@ func TestSessionThatOpensWhileItsHomeIsReplacedIsHandedOverToo(t *testing.T) {
 	m := &remembering{}
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
 		alone(m.adapter)(c, l)
-		c.Registry = slowRegistry{host.NewMemoryRegistry(0)}
+		c.Registry = slowRegistry{driver.NewMemoryRegistry(0)}
 	}, func(r *rig) {
 		r.ready()
-		first := r.start(r.Context(), host.Request{Tool: "say", Session: "s", Affinity: host.AffinityStrictQueue, Payload: []byte("1")})
+		first := r.start(r.Context(), driver.Request{Tool: "say", Session: "s", Affinity: driver.AffinityStrictQueue, Payload: []byte("1")})
 		if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); err != nil {
 			r.Error(err)
 		}
 		if err := <-first; err != nil {
 			r.Error(err)
 		}
-		if out := r.must(host.Request{Tool: "say", Session: "s", Payload: []byte("2")}); string(out) != "12" {
+		if out := r.must(driver.Request{Tool: "say", Session: "s", Payload: []byte("2")}); string(out) != "12" {
 			r.Errorf("%q", out)
 		}
 	})

@@ -3,7 +3,7 @@ package host_test
 import (
 	"testing"
 
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -11,7 +11,7 @@ func TestFailedOpenHookIsNamedByAFieldAndByTheWordsThatOldClientsRead(t *testing
 	d := &diary{}
 	inBubble(t, d.hooked("open"), func(r *rig) {
 		d.failing("open", errdefs.New(errdefs.PythonException, "ValueError: no"))
-		e := r.fails(host.Request{Tool: "noted", Session: "s"}, errdefs.PythonException)
+		e := r.fails(driver.Request{Tool: "noted", Session: "s"}, errdefs.PythonException)
 		if e.Origin != errdefs.OriginHook || e.Hint != "the tool hasn't run" {
 			r.Errorf("origin %q, hint %q", e.Origin, e.Hint)
 		}

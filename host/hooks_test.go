@@ -14,6 +14,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -93,7 +94,7 @@ func (d *diary) hooked(hooks ...string) func(*host.Config, *hosttest.Launcher) {
 		for _, h := range hooks {
 			l.Hooks["session_"+h] = d.hook(h)
 		}
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "noted"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "noted"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
 			d.note(c, "noted")
 			return nil, nil
 		}})
@@ -117,9 +118,9 @@ func alone(change func(*host.Config, *hosttest.Launcher)) func(*host.Config, *ho
 func TestSessionsFirstCallComesAfterItsHook(t *testing.T) {
 	d := &diary{}
 	inBubble(t, d.hooked("open", "restore"), func(r *rig) {
-		r.must(host.Request{Tool: "noted", Session: "s"})
-		r.must(host.Request{Tool: "noted", Session: "s"})
-		r.must(host.Request{Tool: "noted"})
+		r.must(driver.Request{Tool: "noted", Session: "s"})
+		r.must(driver.Request{Tool: "noted", Session: "s"})
+		r.must(driver.Request{Tool: "noted"})
 		d.want(r, "open s", "noted s", "noted s", "noted ")
 		if p := r.settled(); p.Received != 3 || p.Calls != 3 || p.OK != 3 || p.Busy != 0 {
 			r.Errorf("hooks are counted as calls: %+v", p)
@@ -131,31 +132,31 @@ func TestFailedOpenHookFailsTheCallAndIsTriedAgain(t *testing.T) {
 	d := &diary{}
 	inBubble(t, d.hooked("open"), func(r *rig) {
 		d.failing("open", errdefs.New(errdefs.PythonException, "ValueError: no"))
-		e := r.fails(host.Request{Tool: "noted", Session: "s"}, errdefs.PythonException)
+		e := r.fails(driver.Request{Tool: "noted", Session: "s"}, errdefs.PythonException)
 		if e.Message != "on_session_open: ValueError: no" {
 			r.Errorf("message %q", e.Message)
 		}
 		r.wantRan(e, false)
 		d.failing("open", nil)
-		r.must(host.Request{Tool: "noted", Session: "s"})
+		r.must(driver.Request{Tool: "noted", Session: "s"})
 		d.want(r, "open s", "open s", "noted s")
 	})
 }
 
 func TestNewHomeIsGivenTheStateOnce(t *testing.T) {
 	d := &diary{}
-	registry := host.NewMemoryRegistry(0)
+	registry := driver.NewMemoryRegistry(0)
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { d.hooked("open", "restore")(c, l); c.Registry = registry }, func(r *rig) {
-		c := r.open(host.Request{Tool: "noted", Session: "s"})
+		c := r.open(driver.Request{Tool: "noted", Session: "s"})
 		_, _ = c.Recv(r.Context())
 		s, _ := registry.Session(r.Context(), "s")
-		if _, err := registry.SetState(r.Context(), "s", s.Epoch, host.StateChange{Key: "k", Value: []byte("v")}); err != nil {
+		if _, err := registry.SetState(r.Context(), "s", s.Epoch, driver.StateChange{Key: "k", Value: []byte("v")}); err != nil {
 			r.Fatal(err)
 		}
 		r.launcher.Worker(c.Worker()).Crash()
 		synctest.Wait()
 		for range 3 {
-			r.must(host.Request{Tool: "noted", Session: "s"})
+			r.must(driver.Request{Tool: "noted", Session: "s"})
 		}
 		d.want(r, "open s", "noted s", "restore state=map[k:v] saved=%!s(<nil>) s", "noted s", "noted s", "noted s")
 	})
@@ -173,7 +174,7 @@ func TestHookWhoseWorkerDiesIsRunOnAnother(t *testing.T) {
 		}
 	}, func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "noted", Session: "s"})
+		r.must(driver.Request{Tool: "noted", Session: "s"})
 		d.want(r, "open s", "open s", "open s", "noted s") // it never was open anywhere
 	})
 }
@@ -181,10 +182,10 @@ func TestHookWhoseWorkerDiesIsRunOnAnother(t *testing.T) {
 func TestCallAwayFromItsHomeRunsNoHook(t *testing.T) {
 	d := &diary{}
 	inBubble(t, d.hooked("open", "restore", "close"), func(r *rig) {
-		c := r.open(host.Request{Tool: "noted", Session: "s", Affinity: host.AffinityHint})
+		c := r.open(driver.Request{Tool: "noted", Session: "s", Affinity: driver.AffinityHint})
 		_, _ = c.Recv(r.Context())
 		r.busyOn(c.Worker())
-		away := r.open(host.Request{Tool: "noted", Session: "s"})
+		away := r.open(driver.Request{Tool: "noted", Session: "s"})
 		if _, _ = away.Recv(r.Context()); away.Home() {
 			r.Fatal("the home isn't busy")
 		}
@@ -193,11 +194,11 @@ func TestCallAwayFromItsHomeRunsNoHook(t *testing.T) {
 }
 
 // busyOn occupies a worker.
-func (r *rig) busyOn(id host.WorkerID) {
+func (r *rig) busyOn(id driver.WorkerID) {
 	r.Helper()
 	var others []*host.Call
 	for {
-		c := r.open(host.Request{Tool: "busy"})
+		c := r.open(driver.Request{Tool: "busy"})
 		if c.Worker() == id {
 			for _, o := range others {
 				o.Close()
@@ -215,7 +216,7 @@ func TestConcurrentCallsWaitForOneHook(t *testing.T) {
 		d.slow(time.Second)
 		var all []<-chan error
 		for range 3 {
-			all = append(all, r.start(r.Context(), host.Request{Tool: "noted", Session: "s", Concurrent: true}))
+			all = append(all, r.start(r.Context(), driver.Request{Tool: "noted", Session: "s", Concurrent: true}))
 		}
 		d.want(r, "open s")
 		for _, c := range all {
@@ -245,7 +246,7 @@ func TestConcurrentCallsTryTheHookOneAfterTheOther(t *testing.T) {
 	}, func(r *rig) {
 		var all []<-chan error
 		for range 4 {
-			all = append(all, r.start(r.Context(), host.Request{Tool: "echo", Session: "s", Concurrent: true}))
+			all = append(all, r.start(r.Context(), driver.Request{Tool: "echo", Session: "s", Concurrent: true}))
 		}
 		failed := 0
 		for _, c := range all {
@@ -270,13 +271,13 @@ func TestHookThatCallsItsOwnSessionIsACycle(t *testing.T) {
 					"session_open": func(ctx context.Context, c *hosttest.Call) ([]byte, error) { return c.Host(ctx, "again", nil) },
 				}
 			}, func(r *rig) {
-				_, err := r.Offer(host.HostTool{Tool: host.Tool{Name: "again"}, Exposed: true, Func: func(ctx context.Context, _ []byte) ([]byte, error) {
-					return r.do(ctx, host.Request{Tool: "echo", Session: "s"})
+				_, err := r.Offer(host.HostTool{Tool: driver.Tool{Name: "again"}, Exposed: true, Func: func(ctx context.Context, _ []byte) ([]byte, error) {
+					return r.do(ctx, driver.Request{Tool: "echo", Session: "s"})
 				}})
 				if err != nil {
 					r.Fatal(err)
 				}
-				took := timed(func() { r.fails(host.Request{Tool: "echo", Session: "s", Concurrent: concurrent}, errdefs.CallCycle) })
+				took := timed(func() { r.fails(driver.Request{Tool: "echo", Session: "s", Concurrent: concurrent}, errdefs.CallCycle) })
 				if took > 0 {
 					r.Errorf("it took %s to see that", took)
 				}
@@ -296,7 +297,7 @@ func TestStuckHookFreesItsCallerAndThenItsWorkerIsKilled(t *testing.T) {
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
 		defer cancel()
 		took := timed(func() {
-			_, err := r.do(ctx, host.Request{Tool: "echo", Session: "s"})
+			_, err := r.do(ctx, driver.Request{Tool: "echo", Session: "s"})
 			r.wantRan(r.wantReason(err, errdefs.Deadline), false)
 		})
 		if took != time.Second {
@@ -309,7 +310,7 @@ func TestStuckHookFreesItsCallerAndThenItsWorkerIsKilled(t *testing.T) {
 		if p := r.settled(); p.Busy != 0 || p.Ready != 1 || r.launcher.Launches() != 2 {
 			r.Errorf("at rest: %+v, %d launches", p, r.launcher.Launches())
 		}
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 	})
 }
 
@@ -320,7 +321,7 @@ func TestHookIsBoundedByStartTimeout(t *testing.T) {
 		c.Pools[0].StartTimeout = 2 * time.Second
 	}, func(r *rig) {
 		d.slow(10 * time.Second)
-		took := timed(func() { r.fails(host.Request{Tool: "noted", Session: "s"}, errdefs.Deadline) })
+		took := timed(func() { r.fails(driver.Request{Tool: "noted", Session: "s"}, errdefs.Deadline) })
 		if took != 2*time.Second {
 			r.Errorf("it took %s", took)
 		}
@@ -330,7 +331,7 @@ func TestHookIsBoundedByStartTimeout(t *testing.T) {
 func TestHomeIsToldOfACloseBeforeTheIdIsOpenedAnew(t *testing.T) {
 	d := &diary{}
 	inBubble(t, d.hooked("open", "close"), func(r *rig) {
-		r.must(host.Request{Tool: "noted", Session: "s"})
+		r.must(driver.Request{Tool: "noted", Session: "s"})
 		d.slow(500 * time.Millisecond)
 		took := timed(func() {
 			if err := r.CloseSession(r.Context(), "s"); err != nil {
@@ -340,7 +341,7 @@ func TestHomeIsToldOfACloseBeforeTheIdIsOpenedAnew(t *testing.T) {
 		if took > 0 {
 			r.Errorf("the close waited for its hook, for %s", took)
 		}
-		r.must(host.Request{Tool: "noted", Session: "s"})
+		r.must(driver.Request{Tool: "noted", Session: "s"})
 		d.want(r, "open s", "noted s", "close moved=false s", "open s", "noted s")
 	})
 }
@@ -348,13 +349,13 @@ func TestHomeIsToldOfACloseBeforeTheIdIsOpenedAnew(t *testing.T) {
 func TestCloseOfABusyHomesSessionGivesUp(t *testing.T) {
 	d := &diary{}
 	inBubble(t, d.hooked("close"), func(r *rig) {
-		c := r.open(host.Request{Tool: "noted", Session: "s"})
+		c := r.open(driver.Request{Tool: "noted", Session: "s"})
 		_, _ = c.Recv(r.Context())
 		r.busyOn(c.Worker())
 		if err := r.CloseSession(r.Context(), "s"); err != nil {
 			r.Error(err)
 		}
-		took := timed(func() { r.must(host.Request{Tool: "noted", Session: "s"}) })
+		took := timed(func() { r.must(driver.Request{Tool: "noted", Session: "s"}) })
 		if took > 2*time.Second {
 			r.Errorf("its id could be used again after %s", took)
 		}
@@ -368,7 +369,7 @@ func TestHomeIsToldOfAnExpiry(t *testing.T) {
 		d.hooked("open", "close")(c, l)
 		c.SessionTTL = time.Minute
 	}, func(r *rig) {
-		r.must(host.Request{Tool: "noted", Session: "swept"})
+		r.must(driver.Request{Tool: "noted", Session: "swept"})
 		time.Sleep(2 * time.Minute)
 		d.want(r, "open swept", "noted swept", "close moved=false swept")
 	})
@@ -380,12 +381,12 @@ func TestHomeIsToldOfAnExpiryBeforeTheIdIsOpenedAnew(t *testing.T) {
 		d.hooked("open", "restore", "close")(c, l)
 		c.SessionTTL = time.Minute
 	}, func(r *rig) {
-		r.must(host.Request{Tool: "noted", Session: "s"})
+		r.must(driver.Request{Tool: "noted", Session: "s"})
 		time.Sleep(time.Minute + time.Nanosecond)
 		d.slow(500 * time.Millisecond)
 		r.all([]<-chan error{
-			r.start(r.Context(), host.Request{Tool: "noted", Session: "s"}),
-			r.start(r.Context(), host.Request{Tool: "noted", Session: "s"}),
+			r.start(r.Context(), driver.Request{Tool: "noted", Session: "s"}),
+			r.start(r.Context(), driver.Request{Tool: "noted", Session: "s"}),
 		})
 		d.want(r, "open s", "noted s", "close moved=false s", "open s", "noted s", "noted s")
 	})
@@ -397,11 +398,11 @@ func TestExpiredSessionOfABusyHomeHoldsItsIdUpForShort(t *testing.T) {
 		d.hooked("close")(c, l)
 		c.SessionTTL = time.Second
 	}, func(r *rig) {
-		c := r.open(host.Request{Tool: "noted", Session: "s"})
+		c := r.open(driver.Request{Tool: "noted", Session: "s"})
 		_, _ = c.Recv(r.Context())
 		r.busyOn(c.Worker())
 		time.Sleep(time.Second + time.Nanosecond)
-		took := timed(func() { r.must(host.Request{Tool: "noted", Session: "s"}) })
+		took := timed(func() { r.must(driver.Request{Tool: "noted", Session: "s"}) })
 		if took > 2*time.Second {
 			r.Errorf("its id could be used again after %s", took)
 		}
@@ -413,7 +414,7 @@ func TestSessionThatNeverOpenedIsClosedWithoutAHook(t *testing.T) {
 	d := &diary{}
 	inBubble(t, d.hooked("open", "close"), func(r *rig) {
 		d.failing("open", errdefs.New(errdefs.PythonException, "no"))
-		r.fails(host.Request{Tool: "noted", Session: "s"}, errdefs.PythonException)
+		r.fails(driver.Request{Tool: "noted", Session: "s"}, errdefs.PythonException)
 		if err := r.CloseSession(r.Context(), "s"); err != nil {
 			r.Error(err)
 		}
@@ -424,11 +425,11 @@ func TestSessionThatNeverOpenedIsClosedWithoutAHook(t *testing.T) {
 func TestHooksThatAWorkerHasNotAreNotCalled(t *testing.T) {
 	d := &diary{}
 	inBubble(t, d.hooked(), func(r *rig) {
-		c := r.open(host.Request{Tool: "noted", Session: "s"})
+		c := r.open(driver.Request{Tool: "noted", Session: "s"})
 		_, _ = c.Recv(r.Context())
 		r.launcher.Worker(c.Worker()).Crash()
 		synctest.Wait()
-		r.must(host.Request{Tool: "noted", Session: "s"})
+		r.must(driver.Request{Tool: "noted", Session: "s"})
 		_ = r.CloseSession(r.Context(), "s")
 		d.want(r, "noted s", "noted s")
 	})
@@ -436,7 +437,7 @@ func TestHooksThatAWorkerHasNotAreNotCalled(t *testing.T) {
 
 func TestReservedNamesOfAnAdapterAreRefused(t *testing.T) {
 	inBubble(t, func(_ *host.Config, l *hosttest.Launcher) {
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "snakepit.session.open"}})
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "snakepit.session.open"}})
 	}, func(r *rig) {
 		e := r.wantReason(r.Ready(r.Context()), errdefs.StartFailed)
 		synctest.Wait() // Ready tells of the first worker, and the others may still be stopping
@@ -450,33 +451,33 @@ func TestHooksCannotBeCalled(t *testing.T) {
 	d := &diary{}
 	inBubble(t, d.hooked("open", "save"), func(r *rig) {
 		for _, tool := range []string{"snakepit.session.open", "snakepit.session.save"} {
-			r.fails(host.Request{Tool: tool, Session: "s"}, errdefs.ToolNotFound)
-			r.fails(host.Request{Tool: tool, Pool: "ml"}, errdefs.ToolNotFound)
+			r.fails(driver.Request{Tool: tool, Session: "s"}, errdefs.ToolNotFound)
+			r.fails(driver.Request{Tool: tool, Pool: "ml"}, errdefs.ToolNotFound)
 		}
 	})
 }
 
 func TestCallsSayTheirEpochAndWhetherTheyAreAway(t *testing.T) {
 	var mu sync.Mutex
-	var seen []host.Invocation
+	var seen []driver.Invocation
 	inBubble(t, func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnStart = func(_ *hosttest.Worker, inv host.Invocation) error {
+		l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error {
 			mu.Lock()
 			defer mu.Unlock()
 			seen = append(seen, inv)
 			return nil
 		}
 	}, func(r *rig) {
-		c := r.open(host.Request{Tool: "echo", Session: "s"})
+		c := r.open(driver.Request{Tool: "echo", Session: "s"})
 		_, _ = c.Recv(r.Context())
 		r.busyOn(c.Worker())
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		r.launcher.Worker(c.Worker()).Crash()
 		synctest.Wait()
-		r.must(host.Request{Tool: "echo", Session: "s"})
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo"})
 		epoch := r.sessionsOf()[0].Epoch
-		calls := slices.DeleteFunc(seen, func(i host.Invocation) bool { return i.Tool != "echo" })
+		calls := slices.DeleteFunc(seen, func(i driver.Invocation) bool { return i.Tool != "echo" })
 		if len(calls) != 4 || calls[0].Epoch == 0 || calls[1].Epoch != calls[0].Epoch || calls[2].Epoch != epoch || epoch <= calls[0].Epoch || calls[3].Epoch != 0 {
 			r.Errorf("epochs of %+v, want the session's, last %d", calls, epoch)
 		}
@@ -494,12 +495,12 @@ func TestStrictSessionsPinTheirHome(t *testing.T) {
 				r.Errorf("%d pins, want %d", got, want)
 			}
 		}
-		r.must(host.Request{Tool: "echo", Session: "hint"})
+		r.must(driver.Request{Tool: "echo", Session: "hint"})
 		pins(0)
-		r.must(host.Request{Tool: "echo", Session: "hint", Affinity: host.AffinityStrictQueue}) // the call, not its session
+		r.must(driver.Request{Tool: "echo", Session: "hint", Affinity: driver.AffinityStrictQueue}) // the call, not its session
 		pins(0)
-		r.must(host.Request{Tool: "echo", Session: "a", Affinity: host.AffinityStrictQueue})
-		r.must(host.Request{Tool: "echo", Session: "b", Affinity: host.AffinityStrictFailFast})
+		r.must(driver.Request{Tool: "echo", Session: "a", Affinity: driver.AffinityStrictQueue})
+		r.must(driver.Request{Tool: "echo", Session: "b", Affinity: driver.AffinityStrictFailFast})
 		pins(1)
 		_ = r.CloseSession(r.Context(), "a")
 		pins(1)

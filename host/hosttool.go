@@ -61,7 +61,7 @@ func (h *Host) Offer(tool HostTool) (remove func(), err error) {
 	return remove, nil
 }
 
-// ServeTool implements [ToolServer]. It runs an exposed host tool for a worker: on another
+// ServeTool implements [driver.ToolServer]. It runs an exposed host tool for a worker: on another
 // node when this one has no such tool. Calls that the tool makes with its context share its
 // deadline and may run while the host drains. A call that was taken over from an earlier host waits for
 // a tool that isn't offered yet, until ResumeWait after the pools are ready.

@@ -23,7 +23,7 @@ import (
 
 func (r *rig) offer(name string, exposed bool, f func(context.Context, []byte) ([]byte, error)) (remove func()) {
 	r.Helper()
-	remove, err := r.Offer(host.HostTool{Tool: host.Tool{Name: name, Description: "does " + name, InputSchema: "{}"}, Exposed: exposed, Func: f})
+	remove, err := r.Offer(host.HostTool{Tool: driver.Tool{Name: name, Description: "does " + name, InputSchema: "{}"}, Exposed: exposed, Func: f})
 	if err != nil {
 		r.Fatal(err)
 	}
@@ -41,8 +41,8 @@ func TestHostToolNeverGetsTheSessionOfAnotherCallWithTheSameID(t *testing.T) {
 			time.Sleep(time.Second)
 			return []byte(identity.SessionOf(ctx)), nil
 		})
-		first := r.start(r.Context(), host.Request{Tool: "ask", Payload: []byte("whose"), Session: "ann", CallID: "a"})
-		if got := r.must(host.Request{Tool: "ask", Payload: []byte("whose"), Session: "bob", CallID: "a"}); string(got) != "bob" {
+		first := r.start(r.Context(), driver.Request{Tool: "ask", Payload: []byte("whose"), Session: "ann", CallID: "a"})
+		if got := r.must(driver.Request{Tool: "ask", Payload: []byte("whose"), Session: "bob", CallID: "a"}); string(got) != "bob" {
 			r.Errorf("the tool has got the session %q", got)
 		}
 		if err := <-first; err != nil {
@@ -55,25 +55,25 @@ func TestWorkersCallExposedHostToolsOnly(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
 		remove := r.offer("validate", true, says("valid"))
 		r.offer("secret", false, says("secret"))
-		if got := r.must(host.Request{Tool: "ask", Payload: []byte("validate")}); string(got) != "valid" {
+		if got := r.must(driver.Request{Tool: "ask", Payload: []byte("validate")}); string(got) != "valid" {
 			r.Errorf("got %q", got)
 		}
-		r.fails(host.Request{Tool: "ask", Payload: []byte("secret")}, errdefs.ToolNotFound)
-		e := r.fails(host.Request{Tool: "ask", Payload: []byte("valdate")}, errdefs.ToolNotFound)
+		r.fails(driver.Request{Tool: "ask", Payload: []byte("secret")}, errdefs.ToolNotFound)
+		e := r.fails(driver.Request{Tool: "ask", Payload: []byte("valdate")}, errdefs.ToolNotFound)
 		if !strings.Contains(e.Hint, "validate") {
 			r.Errorf("hint %q", e.Hint)
 		}
-		r.fails(host.Request{Tool: "ask", Payload: []byte("no good name")}, errdefs.InvalidToolName)
+		r.fails(driver.Request{Tool: "ask", Payload: []byte("no good name")}, errdefs.InvalidToolName)
 		remove()
 		remove()
-		r.fails(host.Request{Tool: "ask", Payload: []byte("validate")}, errdefs.ToolNotFound)
+		r.fails(driver.Request{Tool: "ask", Payload: []byte("validate")}, errdefs.ToolNotFound)
 	})
 }
 
 func TestGoCallersCallHostToolsToo(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
 		r.offer("secret", false, says("42"))
-		c := r.open(host.Request{Tool: "secret"})
+		c := r.open(driver.Request{Tool: "secret"})
 		m, err := c.Recv(r.Context())
 		if err != nil || !m.Last || string(m.Payload) != "42" || c.Worker() != "" || c.Pool() != "" {
 			r.Errorf("got %+v from %q, %v", m, c.Worker(), err)
@@ -87,15 +87,15 @@ func TestTakenNamesAndBadToolsAreRefused(t *testing.T) {
 		for name, want := range map[string]errdefs.Reason{
 			"a": errdefs.Exists, "snakepit.tools": errdefs.InvalidToolName, "snakepit.mine": errdefs.InvalidToolName, "": errdefs.InvalidToolName, strings.Repeat("x", 65): errdefs.InvalidToolName,
 		} {
-			_, err := r.Offer(host.HostTool{Tool: host.Tool{Name: name}, Func: says("")})
+			_, err := r.Offer(host.HostTool{Tool: driver.Tool{Name: name}, Func: says("")})
 			r.wantReason(err, want)
 		}
-		_, err := r.Offer(host.HostTool{Tool: host.Tool{Name: "b"}})
+		_, err := r.Offer(host.HostTool{Tool: driver.Tool{Name: "b"}})
 		r.wantReason(err, errdefs.InvalidArguments)
 		remove()
 		again := r.offer("a", true, says(""))
 		remove() // must not take the new one away
-		r.must(host.Request{Tool: "a"})
+		r.must(driver.Request{Tool: "a"})
 		again()
 	})
 }
@@ -106,7 +106,7 @@ func TestBuiltInToolListsWhatIsExposed(t *testing.T) {
 		r.offer("a", true, says(""))
 		r.offer("hidden", false, says(""))
 		var got []map[string]string
-		if err := msgpack.Unmarshal(r.must(host.Request{Tool: "ask", Payload: []byte("snakepit.tools")}), &got); err != nil {
+		if err := msgpack.Unmarshal(r.must(driver.Request{Tool: "ask", Payload: []byte("snakepit.tools")}), &got); err != nil {
 			r.Fatal(err)
 		}
 		want := []map[string]string{
@@ -124,9 +124,9 @@ func TestPanicInAHostToolFailsOneCall(t *testing.T) {
 		r.offer("boom", true, func(context.Context, []byte) ([]byte, error) {
 			panic("no") //nolint:forbidigo // what is tested
 		})
-		r.fails(host.Request{Tool: "ask", Payload: []byte("boom")}, errdefs.Internal)
-		r.fails(host.Request{Tool: "boom"}, errdefs.Internal)
-		r.must(host.Request{Tool: "echo"})
+		r.fails(driver.Request{Tool: "ask", Payload: []byte("boom")}, errdefs.Internal)
+		r.fails(driver.Request{Tool: "boom"}, errdefs.Internal)
+		r.must(driver.Request{Tool: "echo"})
 	})
 }
 
@@ -135,24 +135,24 @@ func TestHostToolsOfWorkersAreBounded(t *testing.T) {
 	inBubble(t, change, func(r *rig) {
 		r.offer("slow", true, func(ctx context.Context, _ []byte) ([]byte, error) { <-ctx.Done(); return nil, ctx.Err() })
 		for range 2 {
-			r.start(r.Context(), host.Request{Tool: "ask", Payload: []byte("slow")})
+			r.start(r.Context(), driver.Request{Tool: "ask", Payload: []byte("slow")})
 		}
-		r.fails(host.Request{Tool: "ask", Payload: []byte("slow")}, errdefs.QueueFull)
+		r.fails(driver.Request{Tool: "ask", Payload: []byte("slow")}, errdefs.QueueFull)
 	})
 }
 
 func TestNestedCallSharesTheDeadline(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 		var nested time.Time
 		r.offer("nest", true, func(ctx context.Context, _ []byte) ([]byte, error) {
 			nested, _ = ctx.Deadline()
-			return r.do(ctx, host.Request{Tool: "busy"})
+			return r.do(ctx, driver.Request{Tool: "busy"})
 		})
 		ctx, cancel := context.WithTimeout(r.Context(), 2*time.Second)
 		defer cancel()
 		took := timed(func() {
-			_, err := r.do(ctx, host.Request{Tool: "ask", Payload: []byte("nest")})
+			_, err := r.do(ctx, driver.Request{Tool: "ask", Payload: []byte("nest")})
 			r.wantReason(err, errdefs.Deadline)
 		})
 		if want, _ := ctx.Deadline(); took != 2*time.Second || !nested.Equal(want) {
@@ -168,15 +168,15 @@ func TestNestedCallSharesTheDeadline(t *testing.T) {
 func TestNestedCallOfItsAncestorsSessionFailsAtOnce(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size = 3 }, func(r *rig) {
 		r.offer("same", true, func(ctx context.Context, _ []byte) ([]byte, error) {
-			return r.do(ctx, host.Request{Tool: "echo", Session: "s"})
+			return r.do(ctx, driver.Request{Tool: "echo", Session: "s"})
 		})
 		r.offer("other", true, func(ctx context.Context, _ []byte) ([]byte, error) {
-			return r.do(ctx, host.Request{Tool: "ask", Session: "t", Payload: []byte("same")})
+			return r.do(ctx, driver.Request{Tool: "ask", Session: "t", Payload: []byte("same")})
 		})
 		took := timed(func() {
-			r.fails(host.Request{Tool: "ask", Session: "s", Payload: []byte("same")}, errdefs.CallCycle)
-			r.fails(host.Request{Tool: "ask", Session: "s", Payload: []byte("other")}, errdefs.CallCycle)
-			r.must(host.Request{Tool: "ask", Session: "t", Payload: []byte("same")})
+			r.fails(driver.Request{Tool: "ask", Session: "s", Payload: []byte("same")}, errdefs.CallCycle)
+			r.fails(driver.Request{Tool: "ask", Session: "s", Payload: []byte("other")}, errdefs.CallCycle)
+			r.must(driver.Request{Tool: "ask", Session: "t", Payload: []byte("same")})
 		})
 		if took != 0 {
 			r.Errorf("took %s", took)
@@ -188,9 +188,9 @@ func TestNestedCallsMayRunWhileTheHostDrains(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
 		r.offer("late", true, func(ctx context.Context, _ []byte) ([]byte, error) {
 			time.Sleep(time.Second)
-			return r.do(ctx, host.Request{Tool: "echo", Payload: []byte("in time")})
+			return r.do(ctx, driver.Request{Tool: "echo", Payload: []byte("in time")})
 		})
-		running := r.start(r.Context(), host.Request{Tool: "ask", Payload: []byte("late")})
+		running := r.start(r.Context(), driver.Request{Tool: "ask", Payload: []byte("late")})
 		if err := r.stop(); err != nil {
 			r.Error(err)
 		}
@@ -210,7 +210,7 @@ func TestRunWaitsForHostToolsOfGoCallers(t *testing.T) {
 			ended.Store(true)
 			return nil, ctx.Err()
 		})
-		running := r.start(r.Context(), host.Request{Tool: "tidy"})
+		running := r.start(r.Context(), driver.Request{Tool: "tidy"})
 		if err := r.stop(); err != nil || !ended.Load() {
 			r.Errorf("Run ended (%v) before the host tool: %t", err, ended.Load())
 		}
@@ -222,7 +222,7 @@ func TestErrorOfAHostToolIsFoundInItsOwnProcess(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
 		mine := errors.New("order 7 is too large")
 		r.offer("validate", true, func(context.Context, []byte) ([]byte, error) { return nil, mine })
-		_, err := r.do(r.Context(), host.Request{Tool: "validate"})
+		_, err := r.do(r.Context(), driver.Request{Tool: "validate"})
 		if r.wantReason(err, errdefs.Internal); !errors.Is(err, mine) || strings.Contains(err.Error(), mine.Error()) {
 			r.Errorf("%v: errors.Is finds the function's own: %t", err, errors.Is(err, mine))
 		}
@@ -235,8 +235,8 @@ func TestHostToolThatEndsItsGoroutineGivesItsPlaceBack(t *testing.T) {
 		r.offer("exit", true, func(context.Context, []byte) ([]byte, error) { runtime.Goexit(); return nil, nil })
 		took := timed(func() {
 			for range 3 {
-				r.fails(host.Request{Tool: "ask", Payload: []byte("exit")}, errdefs.Internal)
-				r.fails(host.Request{Tool: "exit"}, errdefs.Internal)
+				r.fails(driver.Request{Tool: "ask", Payload: []byte("exit")}, errdefs.Internal)
+				r.fails(driver.Request{Tool: "exit"}, errdefs.Internal)
 			}
 		})
 		if took != 0 {
@@ -247,7 +247,7 @@ func TestHostToolThatEndsItsGoroutineGivesItsPlaceBack(t *testing.T) {
 
 func TestDescriptionOfAHostToolIsTextThatCanBeSent(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		if _, err := r.Offer(host.HostTool{Tool: host.Tool{Name: "a", Description: "caf\xe9"}, Func: says("")}); err != nil {
+		if _, err := r.Offer(host.HostTool{Tool: driver.Tool{Name: "a", Description: "caf\xe9"}, Func: says("")}); err != nil {
 			r.Fatal(err)
 		}
 		tools := r.Tools("")

@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -34,11 +36,11 @@ func keptIn(registry *checkpoint.Local, k *keeping, changes ...func(*host.Config
 	}
 }
 
-func (r *rig) giveState(registry *checkpoint.Local, id host.SessionID) {
+func (r *rig) giveState(registry *checkpoint.Local, id driver.SessionID) {
 	r.Helper()
 	record, err := registry.Session(r.Context(), id)
 	if err == nil {
-		_, err = registry.SetState(r.Context(), id, record.Epoch, host.StateChange{Key: "k", Value: []byte("v")})
+		_, err = registry.SetState(r.Context(), id, record.Epoch, driver.StateChange{Key: "k", Value: []byte("v")})
 	}
 	if err != nil {
 		r.Fatal(err)
@@ -74,11 +76,11 @@ func (r *rig) wantHomes(want int) {
 func TestWithoutATTLOnlySessionsWithoutDataAndThoseOfMCPExpire(t *testing.T) {
 	registry := checkpoint.NewLocal(0)
 	inBubble(t, keptIn(registry, &keeping{hasNoHooks: true}, sleepAfter(-1)), func(r *rig) {
-		for _, id := range []host.SessionID{"memory", withUUID, "t/" + forMCP} {
+		for _, id := range []driver.SessionID{"memory", withUUID, "t/" + forMCP} {
 			r.remembers(id, "a", "a", 0)
 		}
-		r.must(host.Request{Tool: "echo", Session: "empty"})
-		r.must(host.Request{Tool: "echo", Session: "state"})
+		r.must(driver.Request{Tool: "echo", Session: "empty"})
+		r.must(driver.Request{Tool: "echo", Session: "state"})
 		r.giveState(registry, "state")
 		r.wantListed("empty! " + withUUID + " memory state t/" + forMCP + "!")
 		time.Sleep(59 * time.Minute)
@@ -88,7 +90,7 @@ func TestWithoutATTLOnlySessionsWithoutDataAndThoseOfMCPExpire(t *testing.T) {
 		time.Sleep(30 * day)
 		r.wantListed(withUUID + " memory state")
 		r.remembers("memory", "b", "ab", 0)
-		r.must(host.Request{Tool: "echo", Session: "state", MustExist: true})
+		r.must(driver.Request{Tool: "echo", Session: "state", MustExist: true})
 		time.Sleep(61 * time.Minute)
 		r.wantHomes(0)
 	})
@@ -96,7 +98,7 @@ func TestWithoutATTLOnlySessionsWithoutDataAndThoseOfMCPExpire(t *testing.T) {
 
 func TestIdleSessionIsKeptIfItsSaveHookGivesBytes(t *testing.T) {
 	var mu sync.Mutex // guards closes
-	closes := map[host.SessionID]string{}
+	closes := map[driver.SessionID]string{}
 	k := &keeping{onHook: func(name string, c *hosttest.Call) error {
 		mu.Lock()
 		defer mu.Unlock()
@@ -109,8 +111,8 @@ func TestIdleSessionIsKeptIfItsSaveHookGivesBytes(t *testing.T) {
 		return nil
 	}}
 	inBubble(t, keptIn(checkpoint.NewLocal(0), k), func(r *rig) {
-		for id, text := range map[host.SessionID]string{"cart": "tea", "empty": "", "failing": "jam"} {
-			r.must(host.Request{Tool: "say", Session: id, Payload: []byte(text)})
+		for id, text := range map[driver.SessionID]string{"cart": "tea", "empty": "", "failing": "jam"} {
+			r.must(driver.Request{Tool: "say", Session: id, Payload: []byte(text)})
 		}
 		time.Sleep(day)
 		r.wantListed("cart failing")
@@ -123,7 +125,7 @@ func TestIdleSessionIsKeptIfItsSaveHookGivesBytes(t *testing.T) {
 		if saved := r.Departed(); strings.Contains(string(saved), "tea") {
 			r.Error("the bytes are in the host's RAM, and not only in a checkpoint")
 		}
-		for id, want := range map[host.SessionID]string{"cart": "tea!", "failing": "jam!"} {
+		for id, want := range map[driver.SessionID]string{"cart": "tea!", "failing": "jam!"} {
 			if h, err := r.tell("say", id, "!"); err != nil || h.Carried != want {
 				r.Errorf("%s has %+v, error %v", id, h, err)
 			}
@@ -138,7 +140,7 @@ func TestIdleStrictSessionGivesUpOnlyAWorkerOfItsOwnAndGoesOn(t *testing.T) {
 		inBubbleNow(t, func(c *host.Config, _ *hosttest.Launcher) {
 			c.Registry, c.Pools[0].Settings.PerSession = registry, hasOwnWorker
 		}, func(r *rig) {
-			call := host.Request{Tool: "echo", Session: "s", Affinity: host.AffinityStrictQueue}
+			call := driver.Request{Tool: "echo", Session: "s", Affinity: driver.AffinityStrictQueue}
 			r.must(call)
 			r.giveState(registry, "s")
 			for range 2 {
@@ -156,8 +158,8 @@ func TestIdleStrictSessionGivesUpOnlyAWorkerOfItsOwnAndGoesOn(t *testing.T) {
 func TestSessionTTLHoldsForSessionsThatExist(t *testing.T) {
 	inBubble(t, keptIn(checkpoint.NewLocal(0), &keeping{hasNoHooks: true}), func(r *rig) {
 		setTTL := func(ttl time.Duration) {
-			pool := host.PoolConfig{Name: "ml", Command: host.Command{Path: "fake", Adapter: "fake.py"}, Size: 1, SessionTTL: ttl}
-			if _, err := r.Reconfigure(r.Context(), []host.PoolConfig{pool}); err != nil {
+			conf := pool.Config{Name: "ml", Command: driver.Command{Path: "fake", Adapter: "fake.py"}, Size: 1, SessionTTL: ttl}
+			if _, err := r.Reconfigure(r.Context(), []pool.Config{conf}); err != nil {
 				r.Fatal(err)
 			}
 		}
@@ -179,11 +181,11 @@ func TestDefaultHourInAStoredRecordDeletesNoData(t *testing.T) {
 	registry := checkpoint.NewLocal(0)
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) {
 		c.Registry = registry
-		for id, ttl := range map[host.SessionID]time.Duration{"ml-data": time.Hour, "ml-empty": time.Hour, "gone-data": time.Hour, "gone-empty": 0, "gone-chosen": day} {
+		for id, ttl := range map[driver.SessionID]time.Duration{"ml-data": time.Hour, "ml-empty": time.Hour, "gone-data": time.Hour, "gone-empty": 0, "gone-chosen": day} {
 			pool, kind, _ := strings.Cut(string(id), "-")
-			record, err := registry.OpenSession(t.Context(), host.Session{ID: id, Pool: pool, TTL: ttl})
+			record, err := registry.OpenSession(t.Context(), driver.Session{ID: id, Pool: pool, TTL: ttl})
 			if err == nil && kind != "empty" {
-				_, err = registry.SetState(t.Context(), id, record.Epoch, host.StateChange{Key: "k", Value: []byte("v")})
+				_, err = registry.SetState(t.Context(), id, record.Epoch, driver.StateChange{Key: "k", Value: []byte("v")})
 			}
 			if err != nil {
 				t.Fatal(err)
@@ -206,8 +208,8 @@ func TestDefaultHourInAStoredRecordDeletesNoData(t *testing.T) {
 
 func TestOneTokenGetsHalfOfTheSessions(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.MaxSessions = 20 }, func(r *rig) {
-		of := func(caller string, n int) host.Request {
-			return host.Request{Tool: "echo", Caller: caller, Session: host.SessionID(fmt.Sprint("ann/", n))}
+		of := func(caller string, n int) driver.Request {
+			return driver.Request{Tool: "echo", Caller: caller, Session: driver.SessionID(fmt.Sprint("ann/", n))}
 		}
 		for n := range 10 {
 			if warnings := r.SessionWarnings(r.Context()); (len(warnings) == 1) != (n >= 8) {
@@ -220,7 +222,7 @@ func TestOneTokenGetsHalfOfTheSessions(t *testing.T) {
 			r.Errorf("the hint is %q", e.Hint)
 		}
 		r.must(of("ann", 0))
-		r.must(host.Request{Tool: "echo", Caller: "bob", Session: "bob/1"})
+		r.must(driver.Request{Tool: "echo", Caller: "bob", Session: "bob/1"})
 		if err := r.CloseSession(r.Context(), "ann/0"); err != nil {
 			r.Fatal(err)
 		}
@@ -234,7 +236,7 @@ func TestSessionsThatATokenOpensAtOnceFillItsShareExactly(t *testing.T) {
 		var all sync.WaitGroup
 		for n := range 30 {
 			all.Go(func() {
-				_, _ = r.do(r.Context(), host.Request{Tool: "short", Caller: "ann", Session: host.SessionID(fmt.Sprint("ann/", n))})
+				_, _ = r.do(r.Context(), driver.Request{Tool: "short", Caller: "ann", Session: driver.SessionID(fmt.Sprint("ann/", n))})
 			})
 		}
 		all.Wait()
@@ -251,9 +253,9 @@ type waitingJobs struct {
 	hasRun atomic.Bool
 }
 
-func (*waitingJobs) HasDueJob(context.Context, host.SessionID) bool { return false }
+func (*waitingJobs) HasDueJob(context.Context, driver.SessionID) bool { return false }
 
-func (w *waitingJobs) MayHaveJob(_ context.Context, id host.SessionID) bool {
+func (w *waitingJobs) MayHaveJob(_ context.Context, id driver.SessionID) bool {
 	return id == "planned" && !w.hasRun.Load()
 }
 
@@ -262,8 +264,8 @@ func TestIdleSessionIsKeptWhileAStopWaitsForIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stored := &waitingJobs{}
 		r := newRig(t, nil, func(h *host.Host) { h.UseStoredJobs(stored) })
-		r.must(host.Request{Tool: "echo", Session: "planned"})
-		r.must(host.Request{Tool: "echo", Session: "other"})
+		r.must(driver.Request{Tool: "echo", Session: "planned"})
+		r.must(driver.Request{Tool: "echo", Session: "other"})
 		r.wantListed("other! planned")
 		time.Sleep(day)
 		r.wantHomes(0)
@@ -280,10 +282,10 @@ func TestLocalSessionWaitsForCheckpointsOnlyIfTheKnobIsSet(t *testing.T) {
 	t.Parallel()
 	for _, isSet := range []bool{false, true} {
 		durability := func(c *host.Config) { c.Pools[0].Memory = checkpoint.Settings{Sync: true, LocalAsync: !isSet} }
-		k := &keeping{hasNoHooks: true, onMemory: func(string, host.WorkerID) error { return errdefs.New(errdefs.HostUnreachable, "cut off") }}
+		k := &keeping{hasNoHooks: true, onMemory: func(string, driver.WorkerID) error { return errdefs.New(errdefs.HostUnreachable, "cut off") }}
 		inBubbleNow(t, keptIn(checkpoint.NewLocal(0), k, durability), func(r *rig) {
-			r.fails(host.Request{Tool: "say_to_memory", Session: "ordinary"}, errdefs.HostUnreachable)
-			_, err := r.do(r.Context(), host.Request{Tool: "say_to_memory", Session: "local", Availability: host.AvailabilityLocal})
+			r.fails(driver.Request{Tool: "say_to_memory", Session: "ordinary"}, errdefs.HostUnreachable)
+			_, err := r.do(r.Context(), driver.Request{Tool: "say_to_memory", Session: "local", Availability: driver.AvailabilityLocal})
 			if (err != nil) != isSet {
 				r.Errorf("with the knob set %t, a local session's call ends with %v", isSet, err)
 			}
@@ -294,11 +296,11 @@ func TestLocalSessionWaitsForCheckpointsOnlyIfTheKnobIsSet(t *testing.T) {
 func TestIdleLocalSessionWithDataStaysInItsWorker(t *testing.T) {
 	registry := checkpoint.NewLocal(0)
 	inBubble(t, keptIn(registry, &keeping{}), func(r *rig) {
-		for id, text := range map[host.SessionID]string{"saved": "tea", "empty": "", "state": ""} {
-			r.must(host.Request{Tool: "say", Session: id, Payload: []byte(text), Availability: host.AvailabilityLocal})
+		for id, text := range map[driver.SessionID]string{"saved": "tea", "empty": "", "state": ""} {
+			r.must(driver.Request{Tool: "say", Session: id, Payload: []byte(text), Availability: driver.AvailabilityLocal})
 		}
 		r.giveState(registry, "state")
-		r.must(host.Request{Tool: "say_to_memory", Session: "memory", Availability: host.AvailabilityLocal})
+		r.must(driver.Request{Tool: "say_to_memory", Session: "memory", Availability: driver.AvailabilityLocal})
 		time.Sleep(day)
 		r.wantListed("memory saved state")
 		r.wantHomes(3)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -23,7 +24,7 @@ func TestIDRunsOnceWhileMoreNodesGetItsTool(t *testing.T) {
 			n.offer(id, "charge", func(context.Context, []byte) ([]byte, error) { runs.Add(1); return nil, nil })
 			for i := range ids {
 				for _, r := range n.rigs {
-					r.must(host.Request{Tool: "charge", CallID: fmt.Sprint("order-", i), Named: true})
+					r.must(driver.Request{Tool: "charge", CallID: fmt.Sprint("order-", i), Named: true})
 				}
 			}
 		}
@@ -46,7 +47,7 @@ func TestRepeatedIDWaitsAMomentForANodeThatIsNotReached(t *testing.T) {
 			for i := range 10 {
 				n.members["n1"].SetReachable(via == "n1")
 				after(n.T, 500*time.Millisecond, func() { n.members["n1"].SetReachable(true) })
-				n.rigs[via].must(host.Request{Tool: "charge", CallID: fmt.Sprint("order-", i), Named: true})
+				n.rigs[via].must(driver.Request{Tool: "charge", CallID: fmt.Sprint("order-", i), Named: true})
 			}
 		}
 		n.offer("n1", "charge", charge)
@@ -63,7 +64,7 @@ func TestHostToolWithAnIDDoesNotWaitForASessionOfAnotherNode(t *testing.T) {
 	bubbleOf(t, 2, nil, func(n *nodes) {
 		n.offer("n2", "charge", func(context.Context, []byte) ([]byte, error) { return nil, nil })
 		n.opened("a", "n1")
-		if took := timed(func() { n.rigs["n2"].must(host.Request{Tool: "charge", Session: "a", CallID: "order", Named: true}) }); took > 0 {
+		if took := timed(func() { n.rigs["n2"].must(driver.Request{Tool: "charge", Session: "a", CallID: "order", Named: true}) }); took > 0 {
 			n.Errorf("it took %s", took)
 		}
 	})
@@ -72,21 +73,21 @@ func TestHostToolWithAnIDDoesNotWaitForASessionOfAnotherNode(t *testing.T) {
 func TestRefusalThatAToolReturnsIsTheResultOfItsID(t *testing.T) {
 	runs, reason := 0, errdefs.RateLimited
 	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "charge"}, Run: func(context.Context, *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "charge"}, Run: func(context.Context, *hosttest.Call) ([]byte, error) {
 			runs++
 			return nil, errdefs.New(reason, "by the bank")
 		}})
 	}
 	inBubble(t, change, func(r *rig) {
 		for range 2 {
-			r.wantRan(r.fails(host.Request{Tool: "charge", CallID: "order", Named: true}, errdefs.RateLimited), true)
+			r.wantRan(r.fails(driver.Request{Tool: "charge", CallID: "order", Named: true}, errdefs.RateLimited), true)
 		}
 		reason = errdefs.Draining
-		r.fails(host.Request{Tool: "charge", CallID: "other", Named: true}, errdefs.Draining)
-		r.fails(host.Request{Tool: "charge", CallID: "other", Named: true}, errdefs.OutcomeUnknown)
+		r.fails(driver.Request{Tool: "charge", CallID: "other", Named: true}, errdefs.Draining)
+		r.fails(driver.Request{Tool: "charge", CallID: "other", Named: true}, errdefs.OutcomeUnknown)
 		reason = errdefs.WorkerHung
 		for range 2 {
-			r.fails(host.Request{Tool: "charge", CallID: "third", Named: true}, errdefs.WorkerHung)
+			r.fails(driver.Request{Tool: "charge", CallID: "third", Named: true}, errdefs.WorkerHung)
 		}
 		if runs != 3 {
 			r.Errorf("%d runs", runs)
@@ -97,7 +98,7 @@ func TestRefusalThatAToolReturnsIsTheResultOfItsID(t *testing.T) {
 func TestCallWithAnIDHasTheSpansOfAnyCall(t *testing.T) {
 	tracer := tracing.NewTracer(1)
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Tracer = tracer }, func(r *rig) {
-		r.must(host.Request{Tool: "echo", CallID: "order", Named: true})
+		r.must(driver.Request{Tool: "echo", CallID: "order", Named: true})
 		r.settled()
 		var got []string
 		for _, span := range tracer.Take() {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/internal/calls"
@@ -17,7 +18,7 @@ import (
 )
 
 func (r *rig) jobs() jobs.Door {
-	return func(ctx context.Context, req host.Request, each func(host.Message) error) error {
+	return func(ctx context.Context, req driver.Request, each func(driver.Message) error) error {
 		c, err := r.Open(ctx, req)
 		if err != nil {
 			return err
@@ -27,7 +28,7 @@ func (r *rig) jobs() jobs.Door {
 	}
 }
 
-func (r *rig) startJob(req host.Request) jobs.State {
+func (r *rig) startJob(req driver.Request) jobs.State {
 	r.Helper()
 	job, err := r.jobs().Start(r.Context(), req)
 	if err != nil {
@@ -37,7 +38,7 @@ func (r *rig) startJob(req host.Request) jobs.State {
 }
 
 func (r *rig) readJob(id string) (result []byte, err error) {
-	err = r.jobs().Read(r.Context(), jobs.State{ID: id}, 0, func(m host.Message) error {
+	err = r.jobs().Read(r.Context(), jobs.State{ID: id}, 0, func(m driver.Message) error {
 		result = m.Payload
 		return nil
 	})
@@ -47,7 +48,7 @@ func (r *rig) readJob(id string) (result []byte, err error) {
 func TestWaitingJobsFollowTheirSessionInOrder(t *testing.T) {
 	var mu sync.Mutex
 	var ran []string
-	step := hosttest.Tool{Tool: host.Tool{Name: "step"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	step := hosttest.Tool{Tool: driver.Tool{Name: "step"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 		mu.Lock()
 		ran = append(ran, string(c.Payload))
 		mu.Unlock()
@@ -64,7 +65,7 @@ func TestWaitingJobsFollowTheirSessionInOrder(t *testing.T) {
 		for i := range 9 {
 			id, via := fmt.Sprint("job-", i), n.rigs[fmt.Sprint("n", 1+i%3)]
 			ids = append(ids, id)
-			via.startJob(host.Request{Tool: "step", Session: noteds, CallID: id, Payload: []byte(id)})
+			via.startJob(driver.Request{Tool: "step", Session: noteds, CallID: id, Payload: []byte(id)})
 			readers.Go(func() {
 				if got, err := via.readJob(id); string(got) != id || err != nil {
 					n.Errorf("%s gave %q, %v", id, got, err)
@@ -86,8 +87,8 @@ func TestJobThatItsHostsStopFindsWaitingSaysThatItHasNotRun(t *testing.T) {
 		one(c, l)
 		c.ShutdownTimeout = time.Second
 	}, func(r *rig) {
-		r.startJob(host.Request{Tool: "busy", CallID: "running"})
-		r.startJob(host.Request{Tool: "echo", CallID: "waiting"})
+		r.startJob(driver.Request{Tool: "busy", CallID: "running"})
+		r.startJob(driver.Request{Tool: "echo", CallID: "waiting"})
 		if err := r.stop(); err != nil {
 			r.Fatal(err)
 		}
@@ -100,9 +101,9 @@ func TestJobThatItsHostsStopFindsWaitingSaysThatItHasNotRun(t *testing.T) {
 
 func TestJobsGetRoomForTheirArgumentsWhenEarlierOnesHaveBegun(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
-		large := host.Request{Tool: "fail", Caller: "bob", Payload: make([]byte, 22<<20)}
+		large := driver.Request{Tool: "fail", Caller: "bob", Payload: make([]byte, 22<<20)}
 		for range 2 {
-			r.startJob(host.Request{Tool: "busy"})
+			r.startJob(driver.Request{Tool: "busy"})
 			r.startJob(large)
 			last := r.startJob(large)
 			_, err := r.jobs().Start(r.Context(), large)
@@ -115,9 +116,9 @@ func TestJobsGetRoomForTheirArgumentsWhenEarlierOnesHaveBegun(t *testing.T) {
 
 func TestOnlyAFetchedJobsResultMayGiveWay(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		r.must(host.Request{Tool: "work", CallID: "call", Named: true, Payload: []byte("a")})
+		r.must(driver.Request{Tool: "work", CallID: "call", Named: true, Payload: []byte("a")})
 		for _, id := range []string{"fetched", "unfetched"} {
-			r.startJob(host.Request{Tool: "work", CallID: id, Payload: []byte(id)})
+			r.startJob(driver.Request{Tool: "work", CallID: id, Payload: []byte(id)})
 			if got, err := r.readJob(id); string(got) != id {
 				r.Fatalf("%q, %v", got, err)
 			}

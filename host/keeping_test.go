@@ -14,6 +14,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -33,7 +34,7 @@ type keeping struct {
 	// hasBatchTool gives each worker the further slots of a batch tool.
 	hasBatchTool bool
 	// onMemory runs before each load and save of a memory, and its error is theirs. It may be nil.
-	onMemory func(tool string, w host.WorkerID) error
+	onMemory func(tool string, w driver.WorkerID) error
 
 	store checkpointStore
 
@@ -42,8 +43,8 @@ type keeping struct {
 }
 
 type keptAt struct {
-	worker  host.WorkerID
-	session host.SessionID
+	worker  driver.WorkerID
+	session driver.SessionID
 }
 
 // kept is what one worker has of one session.
@@ -64,7 +65,7 @@ type storedMemory struct {
 // heard is the result of both tools.
 type heard struct{ Carried, Memory, Loss string }
 
-func (k *keeping) change(w host.WorkerID, id host.SessionID, f func(*kept)) {
+func (k *keeping) change(w driver.WorkerID, id driver.SessionID, f func(*kept)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.kept == nil {
@@ -88,9 +89,9 @@ func (k *keeping) adapter(last *rig) func(*host.Config, *hosttest.Launcher) {
 			l.Inherit(last.launcher)
 		}
 		l.Tools = append(l.Tools,
-			hosttest.Tool{Tool: host.Tool{Name: "say"}, Run: k.say},
-			hosttest.Tool{Tool: host.Tool{Name: "say_to_memory"}, Run: k.sayToMemory},
-			hosttest.Tool{Tool: host.Tool{Name: checkpoint.LoadTool}, Run: k.load})
+			hosttest.Tool{Tool: driver.Tool{Name: "say"}, Run: k.say},
+			hosttest.Tool{Tool: driver.Tool{Name: "say_to_memory"}, Run: k.sayToMemory},
+			hosttest.Tool{Tool: driver.Tool{Name: checkpoint.LoadTool}, Run: k.load})
 		if k.hasNoHooks {
 			return
 		}
@@ -153,12 +154,12 @@ func (k *keeping) sayToMemory(ctx context.Context, c *hosttest.Call) (result []b
 
 // memoryMessage has the fields of all messages of proto/MEMORY.md that the adapter reads or writes.
 type memoryMessage struct {
-	Session  host.SessionID `msgpack:"session,omitempty"`
-	Stay     uint64         `msgpack:"stay"`
-	Manifest []byte         `msgpack:"manifest"`
-	Ticket   []byte         `msgpack:"ticket,omitempty"`
-	Saved    []byte         `msgpack:"saved,omitempty"`
-	HasLoss  bool           `msgpack:"has_loss,omitempty"`
+	Session  driver.SessionID `msgpack:"session,omitempty"`
+	Stay     uint64           `msgpack:"stay"`
+	Manifest []byte           `msgpack:"manifest"`
+	Ticket   []byte           `msgpack:"ticket,omitempty"`
+	Saved    []byte           `msgpack:"saved,omitempty"`
+	HasLoss  bool             `msgpack:"has_loss,omitempty"`
 	Loss     *struct {
 		Calls   uint64 `msgpack:"calls"`
 		IsExact bool   `msgpack:"is_exact"`
@@ -203,7 +204,7 @@ func askHost(ctx context.Context, c *hosttest.Call, tool string, request memoryM
 }
 
 // serveMemory answers a request that takes no slot.
-func (k *keeping) serveMemory(w host.WorkerID, inv host.Invocation) (err error) {
+func (k *keeping) serveMemory(w driver.WorkerID, inv driver.Invocation) (err error) {
 	var r memoryMessage
 	if err := msgpack.Unmarshal(inv.Payload, &r); err != nil {
 		return err
@@ -243,15 +244,15 @@ func (l keepingLauncher) beforeRun(h *host.Host) {
 	}
 }
 
-func (l keepingLauncher) Launch(ctx context.Context, spec host.Spec, serve host.ToolServer) (host.Worker, error) {
+func (l keepingLauncher) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
 	return l.wrap(l.Launcher.Launch(ctx, spec, serve))
 }
 
-func (l keepingLauncher) Reattach(ctx context.Context, spec host.Spec, serve host.ToolServer) (host.Worker, error) {
+func (l keepingLauncher) Reattach(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
 	return l.wrap(l.Launcher.Reattach(ctx, spec, serve))
 }
 
-func (l keepingLauncher) wrap(w host.Worker, err error) (host.Worker, error) {
+func (l keepingLauncher) wrap(w driver.Worker, err error) (driver.Worker, error) {
 	if fake, ok := w.(*hosttest.Worker); ok {
 		return keepingWorker{fake, l.adapter}, nil
 	}
@@ -264,16 +265,16 @@ type keepingWorker struct {
 	adapter *keeping
 }
 
-func (w keepingWorker) Description() host.Description {
+func (w keepingWorker) Description() driver.Description {
 	d := w.Worker.Description()
-	d.Tools = slices.DeleteFunc(d.Tools, func(t host.Tool) bool { return t.Name == checkpoint.LoadTool })
+	d.Tools = slices.DeleteFunc(d.Tools, func(t driver.Tool) bool { return t.Name == checkpoint.LoadTool })
 	if w.adapter.hasBatchTool {
 		d.Slots, d.BatchSlots, d.BatchTools = 4, 3, []string{"batch"}
 	}
 	return d
 }
 
-func (w keepingWorker) Start(ctx context.Context, inv host.Invocation) (host.Running, error) {
+func (w keepingWorker) Start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
 	if inv.Tool == checkpoint.LoadTool || !strings.HasPrefix(inv.Tool, checkpoint.ToolPrefix) {
 		return w.Worker.Start(ctx, inv)
 	}
@@ -287,17 +288,17 @@ func (w keepingWorker) Start(ctx context.Context, inv host.Invocation) (host.Run
 
 // answered is a run that has ended without a result, or with that of a partial save.
 type answered struct {
-	host.Running
+	driver.Running
 
 	err       error
 	isPartial bool
 }
 
-func (a answered) Recv(context.Context) (host.Message, error) {
+func (a answered) Recv(context.Context) (driver.Message, error) {
 	if a.isPartial {
-		return host.Message{Last: true, Payload: []byte("\x81\xaais_partial\xc3")}, a.err
+		return driver.Message{Last: true, Payload: []byte("\x81\xaais_partial\xc3")}, a.err
 	}
-	return host.Message{Last: true, Payload: []byte{0xc0}}, a.err
+	return driver.Message{Last: true, Payload: []byte{0xc0}}, a.err
 }
 
 func (answered) Cancel(error) {}
@@ -365,14 +366,14 @@ type sharedMemories struct {
 	node nodeWithMemories
 }
 
-func (m sharedMemories) Row(id host.SessionID) (checkpoint.Row, bool) {
+func (m sharedMemories) Row(id driver.SessionID) (checkpoint.Row, bool) {
 	s, err := m.node.Session(context.Background(), id)
 	found, _ := m.node.records.Load(id)
 	record, _ := found.(checkpoint.Record)
 	return checkpoint.Row{Record: record, Session: id, Pool: s.Pool, Home: s.Home, Epoch: s.Epoch, Owner: s.Owner.Node}, err == nil
 }
 
-func (m sharedMemories) SetMemory(ctx context.Context, id host.SessionID, epoch uint64, from checkpoint.Hash, next checkpoint.Record) error {
+func (m sharedMemories) SetMemory(ctx context.Context, id driver.SessionID, epoch uint64, from checkpoint.Hash, next checkpoint.Record) error {
 	s, err := m.node.Session(ctx, id)
 	if err != nil {
 		return err
@@ -389,8 +390,8 @@ func (m sharedMemories) SetMemory(ctx context.Context, id host.SessionID, epoch 
 }
 
 // tell has a session say a text.
-func (r *rig) tell(tool string, id host.SessionID, text string) (h heard, err error) {
-	result, err := r.do(r.Context(), host.Request{Tool: tool, Session: id, Payload: []byte(text)})
+func (r *rig) tell(tool string, id driver.SessionID, text string) (h heard, err error) {
+	result, err := r.do(r.Context(), driver.Request{Tool: tool, Session: id, Payload: []byte(text)})
 	if err == nil {
 		err = msgpack.Unmarshal(result, &h)
 	}

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -17,14 +19,14 @@ type restarts struct {
 	*rig
 
 	change    func(*host.Config, *hosttest.Launcher)
-	registry  *host.MemoryRegistry
+	registry  *driver.MemoryRegistry
 	pool      string
 	lastCalls []byte
 }
 
 func newRestarts(t *testing.T, room int, d *diary) *restarts {
 	t.Helper()
-	r := &restarts{registry: host.NewMemoryRegistry(room), pool: "ml"}
+	r := &restarts{registry: driver.NewMemoryRegistry(room), pool: "ml"}
 	r.change = func(c *host.Config, l *hosttest.Launcher) {
 		c.Registry, c.MaxSessions, c.Pools[0].Name = r.registry, room, r.pool
 		d.hooked("close")(c, l)
@@ -84,14 +86,14 @@ func TestIdleSessionsOutliveRestartsUntilANewOneLacksRoom(t *testing.T) {
 		r := newRestarts(t, 3, d)
 		r.wave("echo", "old", 3)
 		r.twoRestartsIn(time.Hour)
-		r.fails(host.Request{Tool: "echo", Session: "early"}, errdefs.SessionQuota)
+		r.fails(driver.Request{Tool: "echo", Session: "early"}, errdefs.SessionQuota)
 		r.twoRestartsIn(time.Hour)
 		r.wantOpen(3)
 		r.inSession("old0")
 		r.wave("echo", "new", 2)
 		r.wantOpen(3)
 		r.inSession("old0")
-		r.fails(host.Request{Tool: "echo", Session: "one too many"}, errdefs.SessionQuota)
+		r.fails(driver.Request{Tool: "echo", Session: "one too many"}, errdefs.SessionQuota)
 		if hooks := d.taken(); len(hooks) != 2 {
 			t.Errorf("the close hooks: %q", hooks)
 		}
@@ -121,7 +123,7 @@ func TestLastCallOfAnEarlierSessionUnderTheSameIDIsIgnored(t *testing.T) {
 		r.end()
 		r.lastCalls = stale
 		r.begin()
-		r.fails(host.Request{Tool: "echo", Session: "new"}, errdefs.SessionQuota)
+		r.fails(driver.Request{Tool: "echo", Session: "new"}, errdefs.SessionQuota)
 	})
 }
 
@@ -137,7 +139,7 @@ func TestClockThatIsSetBackExpiresNoSessionEarly(t *testing.T) {
 		r.rig = &rig{T: t, launcher: &hosttest.Launcher{}}
 		r.begin()
 		r.twoRestartsIn(time.Hour)
-		r.fails(host.Request{Tool: "echo", Session: "new"}, errdefs.SessionQuota)
+		r.fails(driver.Request{Tool: "echo", Session: "new"}, errdefs.SessionQuota)
 		time.Sleep(time.Second)
 		r.wave("echo", "new", 1)
 	})
@@ -146,33 +148,33 @@ func TestClockThatIsSetBackExpiresNoSessionEarly(t *testing.T) {
 func TestRefusalForWorkersExpiresNoSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRestarts(t, 40, &diary{})
-		r.must(host.Request{Tool: "echo", Session: "old"})
+		r.must(driver.Request{Tool: "echo", Session: "old"})
 		plain := r.change
 		r.change = func(c *host.Config, l *hosttest.Launcher) {
 			plain(c, l)
-			own := host.PoolConfig{Name: "own", Command: c.Pools[0].Command}
+			own := pool.Config{Name: "own", Command: c.Pools[0].Command}
 			own.Settings.PerSession, own.SessionWorkers.Max = true, 1
 			c.Pools = append(c.Pools, own)
 		}
 		r.twoRestartsIn(90 * time.Minute)
-		r.must(host.Request{Pool: "own", Tool: "echo", Session: "first"})
-		r.fails(host.Request{Pool: "own", Tool: "echo", Session: "second"}, errdefs.SessionQuota)
-		r.must(host.Request{Pool: "ml", Tool: "echo", Session: "old", MustExist: true})
+		r.must(driver.Request{Pool: "own", Tool: "echo", Session: "first"})
+		r.fails(driver.Request{Pool: "own", Tool: "echo", Session: "second"}, errdefs.SessionQuota)
+		r.must(driver.Request{Pool: "ml", Tool: "echo", Session: "old", MustExist: true})
 	})
 }
 
 func TestTimeInWhichACallMayHaveRunWithoutAHostIsNotIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRestarts(t, 1, &diary{})
-		r.must(host.Request{Tool: "echo", Session: "old"})
+		r.must(driver.Request{Tool: "echo", Session: "old"})
 		plain := r.change
 		r.change = func(c *host.Config, l *hosttest.Launcher) {
 			plain(c, l)
 			c.ResumeWait = 10 * time.Minute
 		}
 		r.twoRestartsIn(65 * time.Minute)
-		r.fails(host.Request{Tool: "echo", Session: "new"}, errdefs.SessionQuota)
+		r.fails(driver.Request{Tool: "echo", Session: "new"}, errdefs.SessionQuota)
 		time.Sleep(6 * time.Minute)
-		r.must(host.Request{Tool: "echo", Session: "new"})
+		r.must(driver.Request{Tool: "echo", Session: "new"})
 	})
 }

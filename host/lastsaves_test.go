@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
@@ -20,7 +21,7 @@ func slowSaves(hook, store time.Duration) *keeping {
 			}
 			return nil
 		},
-		onMemory: func(tool string, _ host.WorkerID) error {
+		onMemory: func(tool string, _ driver.WorkerID) error {
 			if tool == checkpoint.SaveTool {
 				time.Sleep(store)
 			}
@@ -45,14 +46,14 @@ func TestStopKeepsWhatSlowAndLargeSavesGive(t *testing.T) {
 			k, registry := slowSaves(c.hook, c.store), checkpoint.NewLocal(0)
 			inBubble(t, keptIn(registry, k, func(c *host.Config) { c.SaveWait = 15 * time.Minute }), func(r *rig) {
 				for i := range c.sessions {
-					r.carries(host.SessionID(fmt.Sprint(i)), c.text, c.text)
+					r.carries(driver.SessionID(fmt.Sprint(i)), c.text, c.text)
 				}
 				if err := r.stop(); err != nil {
 					r.Fatal(err)
 				}
 				next := newRig(r.T, keptIn(registry, k, func(c *host.Config) { c.SaveWait = 15 * time.Minute }))
 				for i := range c.sessions {
-					if h, err := next.tell("say", host.SessionID(fmt.Sprint(i)), "!"); err != nil || h.Carried != c.text+"!" {
+					if h, err := next.tell("say", driver.SessionID(fmt.Sprint(i)), "!"); err != nil || h.Carried != c.text+"!" {
 						r.Errorf("session %d has %d bytes, error %v", i, len(h.Carried), err)
 					}
 				}
@@ -69,7 +70,7 @@ func TestStopStoresEachSaveBeforeTheNextHookHasEnded(t *testing.T) {
 	limit := func(c *host.Config) { c.SaveWait = 5 * time.Minute }
 	inBubble(t, keptIn(registry, slowSaves(10*time.Second, 0), limit), func(r *rig) {
 		for i := range 5 {
-			r.carries(host.SessionID(fmt.Sprint(i)), "a", "a")
+			r.carries(driver.SessionID(fmt.Sprint(i)), "a", "a")
 		}
 		stopped := make(chan error)
 		go func() { stopped <- r.stop() }()
@@ -85,7 +86,7 @@ func TestSavesOfAStopShareTheirTimeWithTheWaitForJobs(t *testing.T) {
 	limit := func(c *host.Config) { c.SaveWait = 5 * time.Minute }
 	inBubble(t, keptIn(checkpoint.NewLocal(0), slowSaves(time.Second, 0), limit), func(r *rig) {
 		for i := range 300 {
-			r.carries(host.SessionID(fmt.Sprint(i)), "a", "a")
+			r.carries(driver.SessionID(fmt.Sprint(i)), "a", "a")
 		}
 		r.NoteStop()
 		time.Sleep(4 * time.Minute)

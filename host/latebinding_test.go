@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -16,8 +17,8 @@ import (
 // slowBinds is a registry whose writes of a home take a second, also when their caller has left.
 type slowBinds struct{ *checkpoint.Local }
 
-func (r slowBinds) BindSession(ctx context.Context, id host.SessionID, home host.WorkerID, from uint64) (host.Session, error) {
-	var record host.Session
+func (r slowBinds) BindSession(ctx context.Context, id driver.SessionID, home driver.WorkerID, from uint64) (driver.Session, error) {
+	var record driver.Session
 	var err error
 	written := make(chan struct{})
 	time.AfterFunc(time.Second, func() {
@@ -28,7 +29,7 @@ func (r slowBinds) BindSession(ctx context.Context, id host.SessionID, home host
 	case <-written:
 		return record, err
 	case <-ctx.Done():
-		return host.Session{}, errdefs.Ended(ctx, "while the write was under way")
+		return driver.Session{}, errdefs.Ended(ctx, "while the write was under way")
 	}
 }
 
@@ -37,11 +38,11 @@ func TestSessionCanBeCopiedAfterACallHasLeftTheWriteOfItsHome(t *testing.T) {
 		c.Registry = slowBinds{checkpoint.NewLocal(0)}
 	}
 	inBubble(t, change, func(r *rig) {
-		r.launcher.Worker(r.opened(host.Request{Session: "ann"})).Crash()
+		r.launcher.Worker(r.opened(driver.Request{Session: "ann"})).Crash()
 		time.Sleep(2 * time.Second)
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second/2)
 		defer cancel()
-		if err := <-r.start(ctx, host.Request{Tool: "echo", Session: "ann"}); errdefs.ReasonOf(err) != errdefs.Deadline {
+		if err := <-r.start(ctx, driver.Request{Tool: "echo", Session: "ann"}); errdefs.ReasonOf(err) != errdefs.Deadline {
 			t.Fatalf("the call gives %v", err)
 		}
 		time.Sleep(time.Second)
@@ -55,10 +56,10 @@ func TestSessionCanBeCopiedAfterACallHasLeftTheWriteOfItsHome(t *testing.T) {
 // slowOpens is a registry whose callers learn only after a second that they have opened a session.
 type slowOpens struct{ *checkpoint.Local }
 
-func (r slowOpens) OpenSession(ctx context.Context, s host.Session) (host.Session, error) {
+func (r slowOpens) OpenSession(ctx context.Context, s driver.Session) (driver.Session, error) {
 	record, err := r.Local.OpenSession(ctx, s)
 	if !pool.Sleep(ctx, time.Second) {
-		return host.Session{}, errdefs.Ended(ctx, "while the write was under way")
+		return driver.Session{}, errdefs.Ended(ctx, "while the write was under way")
 	}
 	return record, err
 }
@@ -73,10 +74,10 @@ func TestSessionWhoseFirstCallHasLeftItsOpeningGetsTheOpenHook(t *testing.T) {
 		r.ready()
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second/2)
 		defer cancel()
-		if err := <-r.start(ctx, host.Request{Tool: "noted", Session: "s"}); errdefs.ReasonOf(err) != errdefs.Deadline {
+		if err := <-r.start(ctx, driver.Request{Tool: "noted", Session: "s"}); errdefs.ReasonOf(err) != errdefs.Deadline {
 			t.Fatalf("the call gives %v", err)
 		}
-		r.must(host.Request{Tool: "noted", Session: "s"})
+		r.must(driver.Request{Tool: "noted", Session: "s"})
 		d.want(r, "open s", "noted s")
 	})
 }

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -27,16 +27,16 @@ func TestCallsOfSessionsEndWhenOtherNodesMayOwnThem(t *testing.T) {
 	bubbleOf(t, 2, patient, func(n *nodes) {
 		n1 := n.rigs["n1"]
 		n.opened("s", "n1")
-		start := func(r host.Request) <-chan error { return n1.start(n.Context(), r) }
-		running := start(host.Request{Tool: "busy", Session: "s"})
+		start := func(r driver.Request) <-chan error { return n1.start(n.Context(), r) }
+		running := start(driver.Request{Tool: "busy", Session: "s"})
 		synctest.Wait()
-		waiting := start(host.Request{Tool: "echo", Session: "s"})
-		knowsOthers := start(host.Request{Tool: "echo", Session: "s", OtherNodes: true})
-		n1.must(host.Request{Tool: "echo", Session: "mine", Availability: host.AvailabilityLocal})
-		local := start(host.Request{Tool: "busy", Session: "mine"})
+		waiting := start(driver.Request{Tool: "echo", Session: "s"})
+		knowsOthers := start(driver.Request{Tool: "echo", Session: "s", OtherNodes: true})
+		n1.must(driver.Request{Tool: "echo", Session: "mine", Availability: driver.AvailabilityLocal})
+		local := start(driver.Request{Tool: "busy", Session: "mine"})
 		synctest.Wait()
-		queued := start(host.Request{Tool: "echo", Session: "t", OtherNodes: true}) // both workers are busy
-		anybody := start(host.Request{Tool: "echo"})
+		queued := start(driver.Request{Tool: "echo", Session: "t", OtherNodes: true}) // both workers are busy
+		anybody := start(driver.Request{Tool: "echo"})
 		synctest.Wait()
 
 		n.members["n1"].SetLease(false)
@@ -70,7 +70,7 @@ func TestLeaseThatIsBackInTimeEndsNoCall(t *testing.T) {
 	bubbleOf(t, 2, patient, func(n *nodes) {
 		n1 := n.rigs["n1"]
 		n.opened("s", "n1")
-		first := n1.start(n.Context(), host.Request{Tool: "busy", Session: "s"})
+		first := n1.start(n.Context(), driver.Request{Tool: "busy", Session: "s"})
 		synctest.Wait()
 		n.members["n1"].SetLease(false)
 		n.members["n1"].SetLease(true)
@@ -79,7 +79,7 @@ func TestLeaseThatIsBackInTimeEndsNoCall(t *testing.T) {
 			n.Errorf("the call failed: %v", err)
 		}
 		for range 2 { // each lease has an end of its own
-			call := n1.start(n.Context(), host.Request{Tool: "busy", Session: "s"})
+			call := n1.start(n.Context(), driver.Request{Tool: "busy", Session: "s"})
 			synctest.Wait()
 			n.members["n1"].SetLease(false)
 			n1.LeaseEnded()
@@ -94,7 +94,7 @@ func TestNodeWithoutALeaseSendsCallersThatKnowOthersAwayAtOnce(t *testing.T) {
 		n1 := n.rigs["n1"]
 		n.opened("s", "n1")
 		n.members["n1"].SetLease(false)
-		call := host.Request{Tool: "echo", Session: "s", OtherNodes: true}
+		call := driver.Request{Tool: "echo", Session: "s", OtherNodes: true}
 		n.wantEnd("a call at the lease's end", n1.start(n.Context(), call), errdefs.Fenced, false)
 		n1.LeaseEnded()
 		time.Sleep(2 * time.Second)
@@ -105,12 +105,12 @@ func TestNodeWithoutALeaseSendsCallersThatKnowOthersAwayAtOnce(t *testing.T) {
 func TestCallsWithoutASessionGetWorkersThatGoOn(t *testing.T) {
 	bubbleOfOwners(t, 2, patient, func(n *owners) {
 		n1 := n.rigs["n1"]
-		n1.must(host.Request{Tool: "echo", Session: "s", Affinity: host.AffinityStrictQueue}) // pins its home
+		n1.must(driver.Request{Tool: "echo", Session: "s", Affinity: driver.AffinityStrictQueue}) // pins its home
 		n.members["n1"].SetLease(false)
 		n1.LeaseEnded()
 		before := n1.Workers("")
 		for range 4 {
-			n1.must(host.Request{Tool: "echo"})
+			n1.must(driver.Request{Tool: "echo"})
 		}
 		idle := 0
 		for i, w := range n1.Workers("") {
@@ -121,11 +121,11 @@ func TestCallsWithoutASessionGetWorkersThatGoOn(t *testing.T) {
 		if idle != 1 {
 			n.Errorf("%d workers got no call, and one is frozen", idle)
 		}
-		busy := n1.start(n.Context(), host.Request{Tool: "busy"})
+		busy := n1.start(n.Context(), driver.Request{Tool: "busy"})
 		synctest.Wait()
 		n.wantEnd("a call that would have to wait, and can be made elsewhere",
-			n1.start(n.Context(), host.Request{Tool: "echo", OtherNodes: true}), errdefs.Fenced, false)
-		waiting := n1.start(n.Context(), host.Request{Tool: "echo"})
+			n1.start(n.Context(), driver.Request{Tool: "echo", OtherNodes: true}), errdefs.Fenced, false)
+		waiting := n1.start(n.Context(), driver.Request{Tool: "echo"})
 		synctest.Wait()
 		n.members["n1"].SetLease(true)
 		n1.LeaseReturned()

@@ -12,7 +12,9 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -21,14 +23,14 @@ import (
 // that on with its hooks save and restore.
 type remembering struct {
 	mu   sync.Mutex // guards all below
-	said map[host.WorkerID]map[string]string
+	said map[driver.WorkerID]map[string]string
 }
 
 func (m *remembering) set(c *hosttest.Call, said []byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.said == nil {
-		m.said = map[host.WorkerID]map[string]string{}
+		m.said = map[driver.WorkerID]map[string]string{}
 	}
 	if m.said[c.Worker.Spec.Worker] == nil {
 		m.said[c.Worker.Spec.Worker] = map[string]string{}
@@ -83,13 +85,13 @@ func (m *remembering) adapter(_ *host.Config, l *hosttest.Launcher) {
 		},
 	}
 	l.Tools = append(l.Tools,
-		hosttest.Tool{Tool: host.Tool{Name: "say"}, Run: m.say(30 * time.Millisecond)},
-		hosttest.Tool{Tool: host.Tool{Name: "say_slowly"}, Run: m.say(10 * time.Second)})
+		hosttest.Tool{Tool: driver.Tool{Name: "say"}, Run: m.say(30 * time.Millisecond)},
+		hosttest.Tool{Tool: driver.Tool{Name: "say_slowly"}, Run: m.say(10 * time.Second)})
 }
 
 // chat has n sessions of an affinity talk until stop, which returns the number of calls and
 // what went wrong: a failed call, or one that didn't find all that was said before.
-func (r *rig) chat(n int, affinity host.Affinity) (stop func() (int, []error)) {
+func (r *rig) chat(n int, affinity driver.Affinity) (stop func() (int, []error)) {
 	var all sync.WaitGroup
 	var mu sync.Mutex
 	var calls int
@@ -97,14 +99,14 @@ func (r *rig) chat(n int, affinity host.Affinity) (stop func() (int, []error)) {
 	over := make(chan struct{})
 	for i := range n {
 		all.Go(func() {
-			id := host.SessionID(fmt.Sprint(affinity, i))
+			id := driver.SessionID(fmt.Sprint(affinity, i))
 			for said := 1; ; said++ {
 				select {
 				case <-over:
 					return
 				case <-time.After(5 * time.Millisecond):
 				}
-				out, err := r.do(r.Context(), host.Request{Tool: "say", Session: id, Affinity: affinity, Payload: []byte(".")})
+				out, err := r.do(r.Context(), driver.Request{Tool: "say", Session: id, Affinity: affinity, Payload: []byte(".")})
 				if err == nil && len(out) != said {
 					err = fmt.Errorf("session %s has kept %d of %d", id, len(out), said)
 				}
@@ -126,29 +128,29 @@ func (r *rig) chat(n int, affinity host.Affinity) (stop func() (int, []error)) {
 // of the session s.
 var replacements = map[string]struct {
 	change func(*host.Config)
-	do     func(r *rig, home host.WorkerID) error
+	do     func(r *rig, home driver.WorkerID) error
 }{
-	"reload": {do: func(r *rig, _ host.WorkerID) error { return r.Reload(r.Context(), "ml", host.ReloadOptions{}) }},
-	"drain":  {do: func(r *rig, home host.WorkerID) error { return r.DrainWorker(r.Context(), home) }},
+	"reload": {do: func(r *rig, _ driver.WorkerID) error { return r.Reload(r.Context(), "ml", host.ReloadOptions{}) }},
+	"drain":  {do: func(r *rig, home driver.WorkerID) error { return r.DrainWorker(r.Context(), home) }},
 	"age":    {func(c *host.Config) { c.Pools[0].Recycle.MaxAge = time.Minute }, pass(90 * time.Second)},
 	"calls":  {func(c *host.Config) { c.Pools[0].Recycle.MaxCalls = 1 }, pass(time.Second)},
-	"scale": {do: func(r *rig, _ host.WorkerID) error {
-		pool := r.config()
-		pool.Size = 1
-		_, err := r.Reconfigure(r.Context(), []host.PoolConfig{pool})
+	"scale": {do: func(r *rig, _ driver.WorkerID) error {
+		conf := r.config()
+		conf.Size = 1
+		_, err := r.Reconfigure(r.Context(), []pool.Config{conf})
 		time.Sleep(time.Second)
 		return err
 	}},
 }
 
-func pass(d time.Duration) func(*rig, host.WorkerID) error {
-	return func(*rig, host.WorkerID) error { time.Sleep(d); return nil }
+func pass(d time.Duration) func(*rig, driver.WorkerID) error {
+	return func(*rig, driver.WorkerID) error { time.Sleep(d); return nil }
 }
 
 func TestReplacedHomeSavesItsSessionsWhateverTheirAffinity(t *testing.T) {
 	t.Parallel()
 	for name, replacement := range replacements {
-		for _, affinity := range []host.Affinity{host.AffinityHint, host.AffinityHome, host.AffinityStrictQueue, host.AffinityStrictFailFast} {
+		for _, affinity := range []driver.Affinity{driver.AffinityHint, driver.AffinityHome, driver.AffinityStrictQueue, driver.AffinityStrictFailFast} {
 			t.Run(name+" "+string(affinity), func(t *testing.T) {
 				d := &diary{}
 				inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
@@ -158,15 +160,15 @@ func TestReplacedHomeSavesItsSessionsWhateverTheirAffinity(t *testing.T) {
 					}
 				}, func(r *rig) {
 					r.ready()
-					var homes []host.WorkerID
-					for _, id := range []host.SessionID{"a", "b"} { // one at each worker
-						homes = append(homes, r.opened(host.Request{Session: id, Affinity: affinity}))
+					var homes []driver.WorkerID
+					for _, id := range []driver.SessionID{"a", "b"} { // one at each worker
+						homes = append(homes, r.opened(driver.Request{Session: id, Affinity: affinity}))
 					}
 					if err := replacement.do(r, homes[0]); err != nil {
 						t.Fatal(err)
 					}
-					for _, id := range []host.SessionID{"a", "b"} {
-						r.must(host.Request{Tool: "noted", Session: id})
+					for _, id := range []driver.SessionID{"a", "b"} {
+						r.must(driver.Request{Tool: "noted", Session: id})
 					}
 					all := d.taken()
 					moved := 0
@@ -191,7 +193,7 @@ func TestReplacedHomeSavesItsSessionsWhateverTheirAffinity(t *testing.T) {
 func TestNothingIsLostWhileTheWorkersOfBusySessionsAreReplaced(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	for _, affinity := range []host.Affinity{host.AffinityHome, host.AffinityStrictQueue} {
+	for _, affinity := range []driver.Affinity{driver.AffinityHome, driver.AffinityStrictQueue} {
 		t.Run(string(affinity), func(t *testing.T) {
 			m := &remembering{}
 			inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
@@ -227,21 +229,21 @@ func TestLongCallHoldsUpTheHandOverOfItsOwnSessionAlone(t *testing.T) {
 		l.Slots = 2
 	}, func(r *rig) {
 		r.ready()
-		for _, id := range []host.SessionID{"long", "short"} {
-			r.must(host.Request{Tool: "say", Session: id, Payload: []byte("1")})
+		for _, id := range []driver.SessionID{"long", "short"} {
+			r.must(driver.Request{Tool: "say", Session: id, Payload: []byte("1")})
 		}
-		long := r.start(r.Context(), host.Request{Tool: "say_slowly", Session: "long", Payload: []byte("2")})
+		long := r.start(r.Context(), driver.Request{Tool: "say_slowly", Session: "long", Payload: []byte("2")})
 		reloaded := make(chan error, 1)
 		go func() { reloaded <- r.Reload(r.Context(), "ml", host.ReloadOptions{}) }()
 		synctest.Wait()
-		c := r.open(host.Request{Tool: "say", Session: "short", Payload: []byte("2")})
+		c := r.open(driver.Request{Tool: "say", Session: "short", Payload: []byte("2")})
 		if m, err := c.Recv(r.Context()); err != nil || string(m.Payload) != "12" || c.Worker() != r.launcher.Workers()[1].Spec.Worker {
 			t.Errorf("%q, %v on %s", m.Payload, err, c.Worker())
 		}
 		if err := <-long; err != nil {
 			t.Error(err)
 		}
-		if out := r.must(host.Request{Tool: "say", Session: "long", Payload: []byte("3")}); string(out) != "123" {
+		if out := r.must(driver.Request{Tool: "say", Session: "long", Payload: []byte("3")}); string(out) != "123" {
 			t.Errorf("%q", out)
 		}
 		if err := <-reloaded; err != nil {
@@ -254,8 +256,8 @@ func TestBusyHomeSavesItsSessionsOnceItHasASlot(t *testing.T) {
 	m := &remembering{}
 	inBubble(t, alone(m.adapter), func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "say", Session: "s", Affinity: host.AffinityHint, Payload: []byte("1")})
-		busy := r.start(r.Context(), host.Request{Tool: "busy"})
+		r.must(driver.Request{Tool: "say", Session: "s", Affinity: driver.AffinityHint, Payload: []byte("1")})
+		busy := r.start(r.Context(), driver.Request{Tool: "busy"})
 		took := timed(func() {
 			if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); err != nil {
 				t.Error(err)
@@ -264,7 +266,7 @@ func TestBusyHomeSavesItsSessionsOnceItHasASlot(t *testing.T) {
 		if err := <-busy; err != nil || took < 9*time.Second {
 			t.Errorf("%v; the reload took %s", err, took)
 		}
-		if out := r.must(host.Request{Tool: "say", Session: "s", Payload: []byte("2")}); string(out) != "12" {
+		if out := r.must(driver.Request{Tool: "say", Session: "s", Payload: []byte("2")}); string(out) != "12" {
 			t.Errorf("%q", out)
 		}
 	})
@@ -277,7 +279,7 @@ func TestSessionIsLostNoLongerThanItsSaveHookMayTake(t *testing.T) {
 		l.Hooks["session_save"] = untilKilled
 	}, func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "say", Session: "s", Affinity: host.AffinityStrictQueue, Payload: []byte("1")})
+		r.must(driver.Request{Tool: "say", Session: "s", Affinity: driver.AffinityStrictQueue, Payload: []byte("1")})
 		took := timed(func() {
 			if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); err != nil {
 				t.Error(err)
@@ -286,7 +288,7 @@ func TestSessionIsLostNoLongerThanItsSaveHookMayTake(t *testing.T) {
 		if took > 10*time.Second {
 			t.Errorf("it took %s", took)
 		}
-		if out := r.must(host.Request{Tool: "say", Session: "s", Payload: []byte("2")}); string(out) != "2" {
+		if out := r.must(driver.Request{Tool: "say", Session: "s", Payload: []byte("2")}); string(out) != "2" {
 			t.Errorf("%q, want a session that was restored from nothing", out)
 		}
 	})
@@ -302,13 +304,13 @@ func TestStrictSessionOfAHomeThatDiesWhileItSavesIsLost(t *testing.T) {
 		}
 	}, func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "say", Session: "strict", Affinity: host.AffinityStrictQueue})
-		r.must(host.Request{Tool: "say", Session: "home"})
+		r.must(driver.Request{Tool: "say", Session: "strict", Affinity: driver.AffinityStrictQueue})
+		r.must(driver.Request{Tool: "say", Session: "home"})
 		if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); err != nil {
 			t.Error(err)
 		}
-		r.fails(host.Request{Tool: "say", Session: "strict"}, errdefs.SessionWorkerUnavailable)
-		r.must(host.Request{Tool: "say", Session: "home"})
+		r.fails(driver.Request{Tool: "say", Session: "strict"}, errdefs.SessionWorkerUnavailable)
+		r.must(driver.Request{Tool: "say", Session: "home"})
 	})
 }
 
@@ -319,14 +321,14 @@ func TestStrictSessionsWithoutARestoreHookKeepTheirHomeWhenItIsDue(t *testing.T)
 		c.Pools[0].Recycle.MaxCalls = 1
 	}, func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "noted", Session: "s", Affinity: host.AffinityStrictQueue})
+		r.must(driver.Request{Tool: "noted", Session: "s", Affinity: driver.AffinityStrictQueue})
 		time.Sleep(time.Minute)
-		r.must(host.Request{Tool: "noted", Session: "s"})
+		r.must(driver.Request{Tool: "noted", Session: "s"})
 		d.want(r, "open s", "noted s", "noted s")
 		if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); err != nil {
 			t.Error(err)
 		}
-		r.fails(host.Request{Tool: "noted", Session: "s"}, errdefs.SessionWorkerUnavailable)
+		r.fails(driver.Request{Tool: "noted", Session: "s"}, errdefs.SessionWorkerUnavailable)
 		d.want(r)
 	})
 }
@@ -338,7 +340,7 @@ func TestHandOverIsNoUseOfASession(t *testing.T) {
 		c.SessionTTL = 3 * time.Minute
 		c.Pools[0].Recycle.MaxAge = time.Minute
 	}, func(r *rig) {
-		r.must(host.Request{Tool: "noted", Session: "s"})
+		r.must(driver.Request{Tool: "noted", Session: "s"})
 		time.Sleep(5 * time.Minute)
 		if left := r.sessionsOf(); len(left) > 0 {
 			t.Errorf("%d sessions never expire", len(left))
@@ -350,13 +352,13 @@ func TestHandedOverSessionOutlivesTheHostWithoutACallInBetween(t *testing.T) {
 	m, s := &remembering{}, newSpy()
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { m.adapter(c, l); withRegistry(s)(c, l) }, func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "say", Session: "s", Affinity: host.AffinityStrictQueue, Payload: []byte("1")})
+		r.must(driver.Request{Tool: "say", Session: "s", Affinity: driver.AffinityStrictQueue, Payload: []byte("1")})
 		if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); err != nil {
 			t.Error(err)
 		}
 		next := r.restart(s, m.adapter)
 		next.ready()
-		if out := next.must(host.Request{Tool: "say", Session: "s", Payload: []byte("2")}); string(out) != "12" {
+		if out := next.must(driver.Request{Tool: "say", Session: "s", Payload: []byte("2")}); string(out) != "12" {
 			t.Errorf("%q", out)
 		}
 	})
@@ -370,7 +372,7 @@ func TestStuckRestoreHookHoldsUpNoReload(t *testing.T) {
 		l.Hooks["session_restore"] = untilKilled
 	}, func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "say", Session: "s"})
+		r.must(driver.Request{Tool: "say", Session: "s"})
 		took := timed(func() {
 			if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); err != nil {
 				t.Error(err)
@@ -386,12 +388,12 @@ func TestSessionThatIsGoneWhenItsHomeHasASlotIsHandedOverToNobody(t *testing.T) 
 	m := &remembering{}
 	inBubble(t, alone(m.adapter), func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "say", Session: "s", Affinity: host.AffinityHint, Payload: []byte("1")})
-		busy := r.start(r.Context(), host.Request{Tool: "short"})
+		r.must(driver.Request{Tool: "say", Session: "s", Affinity: driver.AffinityHint, Payload: []byte("1")})
+		busy := r.start(r.Context(), driver.Request{Tool: "short"})
 		reloaded := make(chan error, 1)
 		go func() { reloaded <- r.Reload(r.Context(), "ml", host.ReloadOptions{}) }()
 		synctest.Wait() // the session's turn is taken, and the save hook waits for a slot
-		r.OwnerChanged(host.OwnerChange{Session: host.Session{ID: "s"}})
+		r.OwnerChanged(driver.OwnerChange{Session: driver.Session{ID: "s"}})
 		for _, ended := range []<-chan error{busy, reloaded} {
 			if err := <-ended; err != nil {
 				t.Error(err)
@@ -408,16 +410,16 @@ func TestBusyHomeThatNeverOpenedASessionIsNotToldThatItLeaves(t *testing.T) {
 	inBubble(t, alone(d.hooked("open", "close")), func(r *rig) {
 		r.ready()
 		d.failing("open", errdefs.New(errdefs.PythonException, "ValueError: no"))
-		r.fails(host.Request{Tool: "noted", Session: "s"}, errdefs.PythonException)
+		r.fails(driver.Request{Tool: "noted", Session: "s"}, errdefs.PythonException)
 		d.failing("open", nil)
-		busy := r.start(r.Context(), host.Request{Tool: "busy"})
+		busy := r.start(r.Context(), driver.Request{Tool: "busy"})
 		if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); err != nil {
 			t.Error(err)
 		}
 		if err := <-busy; err != nil {
 			t.Error(err)
 		}
-		r.must(host.Request{Tool: "noted", Session: "s"})
+		r.must(driver.Request{Tool: "noted", Session: "s"})
 		d.want(r, "open s", "open s", "noted s")
 	})
 }
@@ -429,7 +431,7 @@ type hanging struct {
 	nth int // counted from 1
 }
 
-func (l hanging) Launch(ctx context.Context, spec host.Spec, serve host.ToolServer) (host.Worker, error) {
+func (l hanging) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
 	w, err := l.Launcher.Launch(ctx, spec, serve)
 	if fake, ok := w.(*hosttest.Worker); ok && l.Launches() == l.nth {
 		return hung{fake}, nil
@@ -457,7 +459,7 @@ func withHungHook(t *testing.T, hook string, nth int, test func(r *rig)) {
 			l.Hooks[hook] = untilKilled
 		})
 		r.ready()
-		r.must(host.Request{Tool: "say", Session: "s", Payload: []byte("1")})
+		r.must(driver.Request{Tool: "say", Session: "s", Payload: []byte("1")})
 		test(r)
 		var err error
 		if took := timed(func() { err = r.stop() }); err == nil || took > time.Minute {
@@ -472,7 +474,7 @@ func TestSaveHookThatNoSignalEndsHoldsUpItsSessionForSecondsOnly(t *testing.T) {
 		go func() { _ = r.Reload(r.Context(), "ml", host.ReloadOptions{}) }() // until the host ends
 		synctest.Wait()
 		time.Sleep(10 * time.Second) // its calls wait for SaveTimeout and the kill
-		if out := r.must(host.Request{Tool: "say", Session: "s", Payload: []byte("2")}); string(out) != "2" {
+		if out := r.must(driver.Request{Tool: "say", Session: "s", Payload: []byte("2")}); string(out) != "2" {
 			r.Errorf("%q, want a session that was restored from nothing", out)
 		}
 	})
@@ -496,13 +498,13 @@ func TestSaveHookThatTookTooLongLeavesItsSlotToOtherCalls(t *testing.T) {
 	}, func(r *rig) {
 		r.ready()
 		home := r.launcher.Workers()[0]
-		for _, id := range []host.SessionID{"a", "b"} {
-			r.must(host.Request{Tool: "say", Session: id, Affinity: host.AffinityStrictQueue})
+		for _, id := range []driver.SessionID{"a", "b"} {
+			r.must(driver.Request{Tool: "say", Session: id, Affinity: driver.AffinityStrictQueue})
 		}
 		reloaded := make(chan error, 1)
 		go func() { reloaded <- r.Reload(r.Context(), "ml", host.ReloadOptions{}) }()
 		synctest.Wait() // one of them is saved, and the other's next call waits for the slot
-		calls := []<-chan error{r.start(r.Context(), host.Request{Tool: "work", Session: "a"}), r.start(r.Context(), host.Request{Tool: "work", Session: "b"}), reloaded}
+		calls := []<-chan error{r.start(r.Context(), driver.Request{Tool: "work", Session: "a"}), r.start(r.Context(), driver.Request{Tool: "work", Session: "b"}), reloaded}
 		for _, ended := range calls {
 			if err := <-ended; err != nil {
 				t.Error(err)
@@ -521,28 +523,28 @@ func TestHandOverThatWaitsForALongCallHoldsUpNoOtherSession(t *testing.T) {
 	m := &remembering{}
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
 		alone(m.adapter)(c, l)
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "long"}, Run: takes(25 * time.Second)})
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "long"}, Run: takes(25 * time.Second)})
 	}, func(r *rig) {
 		r.ready()
-		for _, id := range []host.SessionID{"a", "b"} {
-			r.must(host.Request{Tool: "say", Session: id, Affinity: host.AffinityHint, Payload: []byte("1")})
+		for _, id := range []driver.SessionID{"a", "b"} {
+			r.must(driver.Request{Tool: "say", Session: id, Affinity: driver.AffinityHint, Payload: []byte("1")})
 		}
-		pool := r.config()
-		pool.Size = 3
-		if _, err := r.Reconfigure(r.Context(), []host.PoolConfig{pool}); err != nil {
+		conf := r.config()
+		conf.Size = 3
+		if _, err := r.Reconfigure(r.Context(), []pool.Config{conf}); err != nil {
 			t.Fatal(err)
 		}
 		r.ready()
-		first := r.start(r.Context(), host.Request{Tool: "busy", Session: "b"})
+		first := r.start(r.Context(), driver.Request{Tool: "busy", Session: "b"})
 		drained := make(chan error, 1)
 		go func() { drained <- r.DrainWorker(r.Context(), r.launcher.Workers()[0].Spec.Worker) }()
 		time.Sleep(2 * time.Second) // the home had no slot in which it could save a
-		long := r.start(r.Context(), host.Request{Tool: "long", Session: "a"})
+		long := r.start(r.Context(), driver.Request{Tool: "long", Session: "a"})
 		if err := <-first; err != nil {
 			t.Error(err)
 		}
 		synctest.Wait() // b's turn is taken
-		if out := r.must(host.Request{Tool: "say", Session: "b", Payload: []byte("2")}); string(out) != "12" {
+		if out := r.must(driver.Request{Tool: "say", Session: "b", Payload: []byte("2")}); string(out) != "12" {
 			t.Errorf("%q", out)
 		}
 		for _, ended := range []<-chan error{long, drained} {
@@ -550,7 +552,7 @@ func TestHandOverThatWaitsForALongCallHoldsUpNoOtherSession(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		if out := r.must(host.Request{Tool: "say", Session: "a", Payload: []byte("2")}); string(out) != "12" {
+		if out := r.must(driver.Request{Tool: "say", Session: "a", Payload: []byte("2")}); string(out) != "12" {
 			t.Errorf("%q", out)
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -23,13 +24,13 @@ func withPartialSaves(change func(*host.Config)) func(*host.Config, *hosttest.La
 	}
 }
 
-func remember(id host.SessionID, caller string) host.Request {
-	return host.Request{Tool: "say_to_memory", Session: id, Caller: caller, Payload: []byte("x")}
+func remember(id driver.SessionID, caller string) driver.Request {
+	return driver.Request{Tool: "say_to_memory", Session: id, Caller: caller, Payload: []byte("x")}
 }
 
-func (r *rig) wantAwake(want ...host.SessionID) {
+func (r *rig) wantAwake(want ...driver.SessionID) {
 	r.Helper()
-	var got []host.SessionID
+	var got []driver.SessionID
 	for _, s := range r.sessionsOf() {
 		if slices.Contains(r.launcher.Live(), r.launcher.Worker(s.Home)) {
 			got = append(got, s.ID)
@@ -70,7 +71,7 @@ func TestLingeringSessionsYieldTheirSeats(t *testing.T) {
 	for caller, seats := range map[string]pool.SessionWorkers{"": {Max: 4}, "shop": {MaxPerCaller: 4}} {
 		t.Run(fmt.Sprint(seats), func(t *testing.T) {
 			inBubble(t, withPartialSaves(func(c *host.Config) { c.Pools[0].SessionWorkers = seats }), func(r *rig) {
-				for _, id := range []host.SessionID{"a", "b", "c"} {
+				for _, id := range []driver.SessionID{"a", "b", "c"} {
 					r.must(remember(id, caller))
 					time.Sleep(11 * time.Minute)
 				}
@@ -78,7 +79,7 @@ func TestLingeringSessionsYieldTheirSeats(t *testing.T) {
 				time.Sleep(time.Minute)
 				r.wantAwake("b", "c", "d")
 				var burst []<-chan error
-				for _, id := range []host.SessionID{"e", "f", "g"} {
+				for _, id := range []driver.SessionID{"e", "f", "g"} {
 					burst = append(burst, r.start(r.Context(), remember(id, caller)))
 				}
 				r.all(burst)

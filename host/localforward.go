@@ -22,8 +22,8 @@ func (h *Host) runForwardedLocally(ctx context.Context, f driver.Forwarded) (dri
 // localForward is the run of a [Call] on this node, as a driver.Running for the first Call.
 type localForward struct{ *Call }
 
-// Cancel implements [Running].
+// Cancel implements [driver.Running].
 func (l localForward) Cancel(cause error) { l.leave(errdefs.Of(cause)) }
 
-// Done implements [Running].
+// Done implements [driver.Running].
 func (l localForward) Done() <-chan struct{} { return l.attempt.Load().run.Done() }

@@ -7,7 +7,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
-// localRun is the [Running] of a host tool that a Go caller runs.
+// localRun is the [driver.Running] of a host tool that a Go caller runs.
 type localRun struct {
 	stop      context.CancelCauseFunc
 	cancelled chan struct{}
@@ -30,7 +30,7 @@ func (r *localRun) finish(result []byte, err error) {
 	r.stop(nil)
 }
 
-// Recv implements [Running].
+// Recv implements [driver.Running].
 func (r *localRun) Recv(ctx context.Context) (driver.Message, error) {
 	select {
 	case <-r.cancelled:
@@ -42,13 +42,13 @@ func (r *localRun) Recv(ctx context.Context) (driver.Message, error) {
 	}
 }
 
-// Send implements [Running]; host tools take no chunks.
+// Send implements [driver.Running]; host tools take no chunks.
 func (r *localRun) Send(context.Context, []byte) error { return errNoInput() }
 
-// CloseSend implements [Running].
+// CloseSend implements [driver.Running].
 func (r *localRun) CloseSend() error { return nil }
 
-// Cancel implements [Running].
+// Cancel implements [driver.Running].
 func (r *localRun) Cancel(cause error) {
 	r.once.Do(func() {
 		r.cause = cause
@@ -57,5 +57,5 @@ func (r *localRun) Cancel(cause error) {
 	})
 }
 
-// Done implements [Running].
+// Done implements [driver.Running].
 func (r *localRun) Done() <-chan struct{} { return r.done }

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 )
@@ -89,7 +90,7 @@ func (m *memoryModel) say(i int) error {
 	if i%2 == 0 || m.adapter.hasNoHooks {
 		s.memory, tool = s.memory+".", "say_to_memory"
 	}
-	h, err := m.tell(tool, host.SessionID(fmt.Sprint("s", i)), ".")
+	h, err := m.tell(tool, driver.SessionID(fmt.Sprint("s", i)), ".")
 	mayLoseMemory := s.mayHaveCrashed && !m.isSync && h.Loss != ""
 	switch {
 	case err != nil:
@@ -108,7 +109,7 @@ func (m *memoryModel) talkBesideLongCall() {
 	if m.adapter.hasNoHooks {
 		tool = "busy"
 	}
-	long := m.rig.start(m.Context(), host.Request{Tool: tool})
+	long := m.rig.start(m.Context(), driver.Request{Tool: tool})
 	if rapid.Bool().Draw(m.rt, "with a reload") {
 		m.reloadWhileAllTalk()
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 )
 
@@ -21,9 +22,9 @@ func TestSessionsThatLoseTheirWorkersMemoryAreLoggedInOneLine(t *testing.T) {
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
-		homes := map[host.WorkerID]bool{}
-		for _, id := range []host.SessionID{"a", "b", "c", "d"} {
-			homes[r.opened(host.Request{Session: id})] = true
+		homes := map[driver.WorkerID]bool{}
+		for _, id := range []driver.SessionID{"a", "b", "c", "d"} {
+			homes[r.opened(driver.Request{Session: id})] = true
 		}
 		for _, w := range r.Workers("") { // one may have no session
 			r.launcher.Worker(w.ID).Crash()

@@ -13,7 +13,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -40,15 +42,15 @@ type model struct {
 
 	mu      sync.Mutex // guards all below
 	started []int      // calls in the order in which they reached a worker
-	current map[host.SessionID]int
-	homes   map[host.SessionID]host.WorkerID // of strict sessions, which are never closed
-	broken  []string                         // what went wrong where a test can't fail
+	current map[driver.SessionID]int
+	homes   map[driver.SessionID]driver.WorkerID // of strict sessions, which are never closed
+	broken  []string                             // what went wrong where a test can't fail
 }
 
 // modelCall is one call: asked for, then perhaps running, then answered.
 type modelCall struct {
 	n      int
-	req    host.Request
+	req    driver.Request
 	cancel context.CancelFunc
 	finish chan string // what its tool does next: return, crash
 
@@ -71,14 +73,14 @@ func newModel(t *testing.T, rt *rapid.T) *model {
 		size:     rapid.IntRange(1, 3).Draw(rt, "size"),
 		queue:    rapid.IntRange(1, 6).Draw(rt, "queue"),
 		prefetch: rapid.SampledFrom([]int{0, 0, 1, 2}).Draw(rt, "prefetch"),
-		current:  map[host.SessionID]int{},
-		homes:    map[host.SessionID]host.WorkerID{},
+		current:  map[driver.SessionID]int{},
+		homes:    map[driver.SessionID]driver.WorkerID{},
 	}
 	m.rig = newRig(t, func(c *host.Config, l *hosttest.Launcher) {
 		c.Pools[0].Size, c.Pools[0].QueueSize, c.Pools[0].Prefetch = m.size, m.queue, m.prefetch
 		c.Pools[0].Weights = map[string]int{"a": 3}
 		c.Pools[0].Breaker.Threshold = -1 // crashes are what the model is made of
-		l.Slots, l.Tools = m.slots, []hosttest.Tool{{Tool: host.Tool{Name: "t"}, Run: m.tool}}
+		l.Slots, l.Tools = m.slots, []hosttest.Tool{{Tool: driver.Tool{Name: "t"}, Run: m.tool}}
 	})
 	if err := m.rig.Ready(t.Context()); err != nil {
 		rt.Fatal(err)
@@ -130,7 +132,7 @@ func (m *model) tool(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 	}
 }
 
-func (m *model) enter(call *modelCall, on host.WorkerID) {
+func (m *model) enter(call *modelCall, on driver.WorkerID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := call.req.Session
@@ -141,7 +143,7 @@ func (m *model) enter(call *modelCall, on host.WorkerID) {
 		m.broken = append(m.broken, fmt.Sprintf("session %s runs two calls", s))
 	}
 	if call.strict() {
-		if m.homes[s] == "" || call.req.Affinity == host.AffinityHome && !m.serves(m.homes[s]) {
+		if m.homes[s] == "" || call.req.Affinity == driver.AffinityHome && !m.serves(m.homes[s]) {
 			m.homes[s] = on
 		}
 		if m.homes[s] != on {
@@ -153,8 +155,8 @@ func (m *model) enter(call *modelCall, on host.WorkerID) {
 
 // serves reports whether a worker is in service. One that a stuck call is about to end isn't,
 // though its process lives.
-func (m *model) serves(id host.WorkerID) bool {
-	return slices.ContainsFunc(m.rig.Workers(""), func(w host.WorkerStatus) bool { return w.ID == id && w.State == host.WorkerReady })
+func (m *model) serves(id driver.WorkerID) bool {
+	return slices.ContainsFunc(m.rig.Workers(""), func(w pool.WorkerStatus) bool { return w.ID == id && w.State == pool.WorkerReady })
 }
 
 func (c *modelCall) strict() bool { return c.req.Affinity.Validate() == nil && c.req.Affinity != "" }
@@ -166,8 +168,8 @@ func (m *model) leave(call *modelCall) {
 }
 
 // request is a call of somebody: half of them of no session.
-func (m *model) request(rt *rapid.T) host.Request {
-	req := rapid.SampledFrom([]host.Request{
+func (m *model) request(rt *rapid.T) driver.Request {
+	req := rapid.SampledFrom([]driver.Request{
 		{},
 		{},
 		{},
@@ -179,18 +181,18 @@ func (m *model) request(rt *rapid.T) host.Request {
 		{Session: "s2"},
 		{Session: "c1", Concurrent: true},
 		{Session: "c1", Concurrent: true, Caller: "a"},
-		{Session: "p1", Affinity: host.AffinityStrictQueue},
-		{Session: "p2", Affinity: host.AffinityStrictFailFast},
-		{Session: "p3", Affinity: host.AffinityStrictQueue, Concurrent: true},
-		{Session: "h1", Affinity: host.AffinityHome},
-		{Session: "h2", Affinity: host.AffinityHome, Concurrent: true},
+		{Session: "p1", Affinity: driver.AffinityStrictQueue},
+		{Session: "p2", Affinity: driver.AffinityStrictFailFast},
+		{Session: "p3", Affinity: driver.AffinityStrictQueue, Concurrent: true},
+		{Session: "h1", Affinity: driver.AffinityHome},
+		{Session: "h2", Affinity: driver.AffinityHome, Concurrent: true},
 	}).Draw(rt, "who")
-	req.Priority = rapid.SampledFrom([]host.Priority{0, 0, 0, host.PriorityHigh, host.PriorityLow}).Draw(rt, "priority")
+	req.Priority = rapid.SampledFrom([]driver.Priority{0, 0, 0, driver.PriorityHigh, driver.PriorityLow}).Draw(rt, "priority")
 	return req
 }
 
 func (m *model) close(rt *rapid.T) {
-	id := rapid.SampledFrom([]host.SessionID{"s1", "c1"}).Draw(rt, "session")
+	id := rapid.SampledFrom([]driver.SessionID{"s1", "c1"}).Draw(rt, "session")
 	m.closing.Add(1)
 	go func() {
 		_ = m.rig.CloseSession(m.rig.Context(), id) // it may have to wait for too long
@@ -199,7 +201,7 @@ func (m *model) close(rt *rapid.T) {
 	synctest.Wait()
 }
 
-func (m *model) call(req host.Request, timeout time.Duration) {
+func (m *model) call(req driver.Request, timeout time.Duration) {
 	n := len(m.calls)
 	if n >= 100 {
 		m.Skip("enough calls")
@@ -289,12 +291,12 @@ func (m *model) checkStatus(rt *rapid.T) {
 	}
 	busy := 0
 	for _, w := range m.rig.Workers("") {
-		if w.State == host.WorkerReady {
+		if w.State == pool.WorkerReady {
 			busy += w.Busy
 		}
 	}
 	waiting := 0 // for a slot, not for its session's turn
-	seen := map[host.SessionID]bool{}
+	seen := map[driver.SessionID]bool{}
 	for _, c := range m.calls {
 		if c.answered() == 0 && !c.strict() && !m.hasStarted(c.n) && !m.turnTaken(c, seen) {
 			waiting++
@@ -307,7 +309,7 @@ func (m *model) checkStatus(rt *rapid.T) {
 
 // turnTaken reports whether a call that hasn't started waits for another of its
 // session, and notes its session.
-func (m *model) turnTaken(c *modelCall, seen map[host.SessionID]bool) bool {
+func (m *model) turnTaken(c *modelCall, seen map[driver.SessionID]bool) bool {
 	if c.req.Session == "" {
 		return false
 	}
@@ -337,7 +339,7 @@ func (m *model) checkAnswers(rt *rapid.T) {
 		if len(outcomes) == 1 && outcomes[0] == nil && !m.hasStarted(c.n) {
 			rt.Fatalf("call %d succeeded without running", c.n)
 		}
-		if len(outcomes) == 1 && c.req.Affinity == host.AffinityHome {
+		if len(outcomes) == 1 && c.req.Affinity == driver.AffinityHome {
 			if r := errdefs.ReasonOf(outcomes[0]); r == errdefs.SessionWorkerUnavailable || r == errdefs.SessionMoved {
 				rt.Fatalf("call %d, which follows its session, got %v", c.n, outcomes[0])
 			}
@@ -359,7 +361,7 @@ func (m *model) checkOrder(rt *rapid.T) {
 	}
 	type line struct {
 		caller   string
-		priority host.Priority
+		priority driver.Priority
 	}
 	latest := map[line]int{}
 	of := func(c *modelCall) line { return line{c.req.Caller, c.req.Priority} }
@@ -395,7 +397,7 @@ func (m *model) finishAll() {
 		m.Fatalf("at rest: %+v", s)
 	}
 	for range m.size * m.slots {
-		m.call(host.Request{}, 0)
+		m.call(driver.Request{}, 0)
 	}
 	if s := m.rig.Status().Pools[0]; s.Busy != m.size*m.slots {
 		m.Fatalf("at rest, %d of %d slots can be had", s.Busy, m.size*m.slots)

@@ -10,16 +10,18 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/balance"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // room is what a node says of itself.
-func (n *owners) room(id string) host.NodeRoom {
-	return host.NodeRoom{Owner: n.owner(id), Pools: n.rigs[id].Room()}
+func (n *owners) room(id string) balance.NodeRoom {
+	return balance.NodeRoom{Owner: n.owner(id), Pools: n.rigs[id].Room()}
 }
 
-func (n *owners) rooms() (all []host.NodeRoom) {
+func (n *owners) rooms() (all []balance.NodeRoom) {
 	for id := range n.rigs {
 		all = append(all, n.room(id))
 	}
@@ -31,8 +33,8 @@ func TestAnyNodeMovesASessionWithWhatItsWorkerSaves(t *testing.T) {
 		t.Run(via, func(t *testing.T) {
 			d := newDiaries(3)
 			bubbleOfOwners(t, 3, d.hooked(allHooks...), func(n *owners) {
-				n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
-				running := n.rigs["n1"].start(n.Context(), host.Request{Tool: "work", Session: noteds})
+				n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
+				running := n.rigs["n1"].start(n.Context(), driver.Request{Tool: "work", Session: noteds})
 				time.Sleep(time.Millisecond)
 				from, err := n.rigs[via].MoveSession(n.Context(), noteds, n.room("n2"))
 				if err != nil || from.Node != "n1" {
@@ -41,9 +43,9 @@ func TestAnyNodeMovesASessionWithWhatItsWorkerSaves(t *testing.T) {
 				if err := <-running; err != nil {
 					n.Errorf("the call under way: %v", err)
 				}
-				n.rigs["n3"].must(host.Request{Tool: noted, Session: noteds})
+				n.rigs["n3"].must(driver.Request{Tool: noted, Session: noteds})
 				d.want(n, "n2", "restore state=map[] saved=saved by s s", "noted s")
-				from, err = n.rigs[via].MoveSession(n.Context(), noteds, host.NodeRoom{Owner: n.owner("n2")})
+				from, err = n.rigs[via].MoveSession(n.Context(), noteds, balance.NodeRoom{Owner: n.owner("n2")})
 				if err != nil || from.Node != "n2" {
 					n.Errorf("again: from %v, %v", from, err)
 				}
@@ -55,20 +57,20 @@ func TestAnyNodeMovesASessionWithWhatItsWorkerSaves(t *testing.T) {
 func TestSessionThatCantMoveStaysAndSaysWhy(t *testing.T) {
 	bubbleOfOwners(t, 3, nil, func(n *owners) {
 		n.opened("s", "n1")
-		n.rigs["n1"].must(host.Request{Tool: "echo", Session: "mine", Availability: host.AvailabilityLocal})
-		full := host.NodeRoom{Owner: n.owner("n3"), Pools: map[string]uint32{"ml": 0, "main": 0, "default": 0}}
+		n.rigs["n1"].must(driver.Request{Tool: "echo", Session: "mine", Availability: driver.AvailabilityLocal})
+		full := balance.NodeRoom{Owner: n.owner("n3"), Pools: map[string]uint32{"ml": 0, "main": 0, "default": 0}}
 		gone := n.room("n3")
 		gone.Incarnation += 100
 		r := n.rigs["n2"]
 		for name, c := range map[string]struct {
-			id   host.SessionID
-			to   host.NodeRoom
+			id   driver.SessionID
+			to   balance.NodeRoom
 			want errdefs.Reason
 		}{
 			"unknown":      {"none", n.room("n3"), errdefs.SessionNotFound},
 			"bad":          {"", n.room("n3"), errdefs.InvalidArguments},
 			"never leaves": {"mine", n.room("n3"), errdefs.Conflict},
-			"no such pool": {"s", host.NodeRoom{Owner: n.owner("n3")}, errdefs.PoolNotFound},
+			"no such pool": {"s", balance.NodeRoom{Owner: n.owner("n3")}, errdefs.PoolNotFound},
 			"full":         {"s", full, errdefs.SessionQuota},
 			"not up":       {"s", gone, errdefs.Fenced},
 		} {
@@ -81,7 +83,7 @@ func TestSessionThatCantMoveStaysAndSaysWhy(t *testing.T) {
 		_, err := r.MoveSession(n.Context(), "s", n.room("n3"))
 		r.wantReason(err, errdefs.HostUnreachable)
 		n.members["n1"].SetReachable(true)
-		if got := n.where("n1", host.Request{Tool: "echo", Session: "s"}); got != "n1" {
+		if got := n.where("n1", driver.Request{Tool: "echo", Session: "s"}); got != "n1" {
 			n.Errorf("it's on %s", got)
 		}
 	})
@@ -89,8 +91,8 @@ func TestSessionThatCantMoveStaysAndSaysWhy(t *testing.T) {
 
 func TestHostByItselfMovesNothing(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
-		_, err := r.MoveSession(r.Context(), "s", host.NodeRoom{})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
+		_, err := r.MoveSession(r.Context(), "s", balance.NodeRoom{})
 		r.wantReason(err, errdefs.Unimplemented)
 	})
 }
@@ -98,7 +100,7 @@ func TestHostByItselfMovesNothing(t *testing.T) {
 func TestMoveWaitsForRunningCallsNoLongerThanItsCaller(t *testing.T) {
 	bubbleOfOwners(t, 2, nil, func(n *owners) {
 		n.opened("s", "n1")
-		running := n.rigs["n1"].start(n.Context(), host.Request{Tool: "busy", Session: "s"})
+		running := n.rigs["n1"].start(n.Context(), driver.Request{Tool: "busy", Session: "s"})
 		time.Sleep(time.Millisecond)
 		ctx, cancel := within(time.Second)
 		defer cancel()
@@ -107,7 +109,7 @@ func TestMoveWaitsForRunningCallsNoLongerThanItsCaller(t *testing.T) {
 		if err := <-running; err != nil {
 			n.Error(err)
 		}
-		if got := n.where("n2", host.Request{Tool: "echo", Session: "s"}); got != "n1" {
+		if got := n.where("n2", driver.Request{Tool: "echo", Session: "s"}); got != "n1" {
 			n.Errorf("it's on %s", got)
 		}
 	})
@@ -158,7 +160,7 @@ func TestNodeThatLagsCatchesUpBeforeItMovesASession(t *testing.T) {
 	})
 }
 
-func (n *owners) handOverOf(id host.SessionID, from, to string) {
+func (n *owners) handOverOf(id driver.SessionID, from, to string) {
 	n.Helper()
 	if err := n.rigs[from].HandOverSession(n.Context(), id, n.owner(to)); err != nil {
 		n.Fatal(err)
@@ -172,7 +174,7 @@ type shifted struct {
 	failed map[errdefs.Reason]int
 }
 
-func (s *shifted) done(_ host.Shift, err error) {
+func (s *shifted) done(_ balance.Shift, err error) {
 	if err == nil {
 		s.moved.Add(1)
 		return
@@ -186,10 +188,10 @@ func (s *shifted) done(_ host.Shift, err error) {
 }
 
 // crowd opens sessions on n1, and says what has them even.
-func (n *owners) crowd(count int) host.Balance {
+func (n *owners) crowd(count int) balance.Balance {
 	n.Helper()
 	for i := range count {
-		n.rigs["n1"].must(host.Request{Tool: "echo", Session: host.SessionID(fmt.Sprintf("s%02d", i)), Affinity: host.AffinityStrictQueue})
+		n.rigs["n1"].must(driver.Request{Tool: "echo", Session: driver.SessionID(fmt.Sprintf("s%02d", i)), Affinity: driver.AffinityStrictQueue})
 	}
 	b, err := n.rigs["n3"].Balance(n.Context(), "", n.rooms())
 	if err != nil {
@@ -213,7 +215,7 @@ func TestSessionsAreEvenedOutWhileTheyAreCalled(t *testing.T) {
 		b := n.crowd(60)
 		var calls []<-chan error
 		for i := range 60 {
-			calls = append(calls, n.rigs["n2"].start(n.Context(), host.Request{Tool: "echo", Session: host.SessionID(fmt.Sprintf("s%02d", i))}))
+			calls = append(calls, n.rigs["n2"].start(n.Context(), driver.Request{Tool: "echo", Session: driver.SessionID(fmt.Sprintf("s%02d", i))}))
 		}
 		var s shifted
 		if err := n.rigs["n3"].Shift(n.Context(), b.Shifts, time.Minute, s.done); err != nil || s.failed != nil {
@@ -241,7 +243,7 @@ func TestMoveThatFailsStopsNoOther(t *testing.T) {
 			switch {
 			case !busy:
 				busy = true
-				c := n.rigs["n1"].start(n.Context(), host.Request{Tool: "busy", Session: shift.Session})
+				c := n.rigs["n1"].start(n.Context(), driver.Request{Tool: "busy", Session: shift.Session})
 				n.Cleanup(func() { <-c })
 			case !ended:
 				ended = true
@@ -271,7 +273,7 @@ func TestNoFurtherMoveBeginsOnceTheContextHasEnded(t *testing.T) {
 		ctx, cancel := context.WithCancel(n.Context())
 		defer cancel()
 		var told atomic.Int64
-		err := n.rigs["n1"].Shift(ctx, b.Shifts, time.Minute, func(host.Shift, error) {
+		err := n.rigs["n1"].Shift(ctx, b.Shifts, time.Minute, func(balance.Shift, error) {
 			if told.Add(1) == 5 {
 				cancel()
 			}
@@ -282,7 +284,7 @@ func TestNoFurtherMoveBeginsOnceTheContextHasEnded(t *testing.T) {
 			n.Errorf("%d of %d were begun", got, len(b.Shifts))
 		}
 		for i := range 60 {
-			n.rigs["n1"].must(host.Request{Tool: "echo", Session: host.SessionID(fmt.Sprintf("s%02d", i))})
+			n.rigs["n1"].must(driver.Request{Tool: "echo", Session: driver.SessionID(fmt.Sprintf("s%02d", i))})
 		}
 	})
 }

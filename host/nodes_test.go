@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 )
 
@@ -66,15 +67,15 @@ func (n *nodes) stop() {
 }
 
 // opened opens a session on a node.
-func (n *nodes) opened(id host.SessionID, on string) {
+func (n *nodes) opened(id driver.SessionID, on string) {
 	n.Helper()
-	n.rigs[on].must(host.Request{Tool: "echo", Session: id})
+	n.rigs[on].must(driver.Request{Tool: "echo", Session: id})
 	if owned := n.cluster.Owned(n.members[on]); len(owned) == 0 {
 		n.Fatalf("%s doesn't own %s", on, id)
 	}
 }
 
-func (n *nodes) move(id host.SessionID, to string) {
+func (n *nodes) move(id driver.SessionID, to string) {
 	n.Helper()
 	if _, err := n.cluster.Move(n.Context(), id, n.members[to]); err != nil {
 		n.Fatal(err)
@@ -90,7 +91,7 @@ func (n *nodes) fail(id string) {
 }
 
 // where is the node that a request runs on.
-func (n *nodes) where(via string, req host.Request) string {
+func (n *nodes) where(via string, req driver.Request) string {
 	n.Helper()
 	c := n.rigs[via].open(req)
 	defer c.Close()
@@ -122,7 +123,7 @@ func within(d time.Duration) (context.Context, context.CancelFunc) {
 // offer makes a function a host tool of a node that workers may call.
 func (n *nodes) offer(on, name string, f func(ctx context.Context, args []byte) ([]byte, error)) {
 	n.Helper()
-	remove, err := n.rigs[on].Offer(host.HostTool{Tool: host.Tool{Name: name}, Exposed: true, Func: f})
+	remove, err := n.rigs[on].Offer(host.HostTool{Tool: driver.Tool{Name: name}, Exposed: true, Func: f})
 	if err != nil {
 		n.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -25,7 +26,7 @@ type sandboxModel struct {
 
 	link     *dataLink
 	seed     uint64
-	conf     host.PoolConfig
+	conf     pool.Config
 	isBroken atomic.Bool
 	isOver   atomic.Bool
 	running  sync.WaitGroup
@@ -43,11 +44,11 @@ func TestEachAnswerComesFromAPresentSandboxAndThePoolSettles(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	for seed := range uint64(16) {
-		runSandboxModel(t, seed, func(*sandboxModel, host.Request, error) {}, (*sandboxModel).disturb)
+		runSandboxModel(t, seed, func(*sandboxModel, driver.Request, error) {}, (*sandboxModel).disturb)
 	}
 }
 
-func runSandboxModel(t *testing.T, seed uint64, judge func(*sandboxModel, host.Request, error), step func(*sandboxModel, *rand.Rand)) {
+func runSandboxModel(t *testing.T, seed uint64, judge func(*sandboxModel, driver.Request, error), step func(*sandboxModel, *rand.Rand)) {
 	t.Helper()
 	m := &sandboxModel{link: newLink(t, seed&1 == 0), seed: seed}
 	inBubbleNow(t, m.configure, func(r *rig) {
@@ -80,7 +81,7 @@ func (m *sandboxModel) configure(c *host.Config, l *hosttest.Launcher) {
 		new(remembering).adapter(c, l)
 	}
 	start := l.OnLaunch
-	l.OnLaunch = func(ctx context.Context, spec host.Spec, n int) error {
+	l.OnLaunch = func(ctx context.Context, spec driver.Spec, n int) error {
 		if _, err := os.Stat(m.link.path); err != nil {
 			return err
 		}
@@ -112,7 +113,7 @@ func (m *sandboxModel) disturb(random *rand.Rand) {
 		m.running.Go(func() { _ = m.Reload(m.Context(), "ml", host.ReloadOptions{}) })
 	case 7:
 		m.conf.Size = 1 + random.IntN(3)
-		if _, err := m.Reconfigure(m.Context(), []host.PoolConfig{m.conf}); err != nil {
+		if _, err := m.Reconfigure(m.Context(), []pool.Config{m.conf}); err != nil {
 			m.Error(err)
 		}
 	default:
@@ -121,10 +122,10 @@ func (m *sandboxModel) disturb(random *rand.Rand) {
 }
 
 // sandboxRequest gives caller 0 a hint session, 1 a session that waits for its home, and 2 to 4 one concurrent session.
-func sandboxRequest(caller uint64) host.Request {
-	req := host.Request{Tool: "short"}
+func sandboxRequest(caller uint64) driver.Request {
+	req := driver.Request{Tool: "short"}
 	if caller < 5 {
-		req.Session, req.Concurrent = host.SessionID(fmt.Sprint("s", min(caller, 2))), caller >= 2
+		req.Session, req.Concurrent = driver.SessionID(fmt.Sprint("s", min(caller, 2))), caller >= 2
 		req.Affinity = driver.AffinityHome
 	}
 	if caller == 0 {
@@ -133,7 +134,7 @@ func sandboxRequest(caller uint64) host.Request {
 	return req
 }
 
-func (m *sandboxModel) call(caller uint64, judge func(*sandboxModel, host.Request, error)) {
+func (m *sandboxModel) call(caller uint64, judge func(*sandboxModel, driver.Request, error)) {
 	req := sandboxRequest(caller)
 	for random := rand.New(rand.NewPCG(m.seed, caller)); !m.isOver.Load(); {
 		time.Sleep(upTo(random, time.Second))
@@ -153,7 +154,7 @@ func (m *sandboxModel) call(caller uint64, judge func(*sandboxModel, host.Reques
 	}
 }
 
-func (m *sandboxModel) wantCause(req host.Request, err error) {
+func (m *sandboxModel) wantCause(req driver.Request, err error) {
 	wasCut := errdefs.MayHaveRun(err) && !m.link.isFile
 	isTold := req.Session != "" && m.conf.Settings.PerSession
 	if errdefs.ReasonOf(err) != errdefs.Conflict || (!wasCut && !isTold) {

@@ -22,11 +22,11 @@ import (
 
 func TestCallRightAfterAReplacementWaitsForANewSandbox(t *testing.T) {
 	t.Parallel()
-	for _, session := range []host.SessionID{"", "ann"} {
+	for _, session := range []driver.SessionID{"", "ann"} {
 		for _, affinity := range []driver.Affinity{driver.AffinityHint, driver.AffinityHome} {
 			d := newLink(t, true)
 			inBubbleNow(t, d.sharedPool(20*time.Second), func(r *rig) {
-				call := host.Request{Session: session}
+				call := driver.Request{Session: session}
 				if session != "" {
 					call.Affinity = affinity
 				}
@@ -54,9 +54,9 @@ func TestWaitForAStartDoesNotCountWhileConcurrentCallsQueueAtTheirHome(t *testin
 			}
 			inBubbleNow(t, change, func(r *rig) {
 				r.ready()
-				call := host.Request{Tool: "short", Session: "ann", Affinity: driver.AffinityHome, Concurrent: true}
+				call := driver.Request{Tool: "short", Session: "ann", Affinity: driver.AffinityHome, Concurrent: true}
 				if isPerSession {
-					r.must(host.Request{Tool: "short"}) // It takes the worker that waits.
+					r.must(driver.Request{Tool: "short"}) // It takes the worker that waits.
 				} else {
 					r.must(call)
 					d.switchOn()
@@ -78,12 +78,12 @@ func TestCallGetsNoOlderSandboxFromAnEarlierCallOfItsSession(t *testing.T) {
 		c.Pools[0].Size, c.Pools[0].Spares = 1, 0
 	}
 	inBubble(t, change, func(r *rig) {
-		r.fails(host.Request{Tool: "crash", Session: "ann", Concurrent: true}, errdefs.WorkerCrashed)
-		r.ranOn(host.Request{})
-		earlier := r.start(r.Context(), host.Request{Tool: "echo", Session: "ann"})
+		r.fails(driver.Request{Tool: "crash", Session: "ann", Concurrent: true}, errdefs.WorkerCrashed)
+		r.ranOn(driver.Request{})
+		earlier := r.start(r.Context(), driver.Request{Tool: "echo", Session: "ann"})
 		time.Sleep(time.Second)
 		d.switchOn()
-		c, err := r.Open(r.Context(), host.Request{Tool: "echo", Session: "ann"})
+		c, err := r.Open(r.Context(), driver.Request{Tool: "echo", Session: "ann"})
 		if err != nil {
 			r.wantReason(err, errdefs.Conflict)
 		} else if _, err = c.Recv(r.Context()); err != nil || d.versionOf(c.Worker()) != 2 {
@@ -96,7 +96,7 @@ func TestCallGetsNoOlderSandboxFromAnEarlierCallOfItsSession(t *testing.T) {
 func TestCallThatWaitsForABusyHomeTimesOutDespiteReplacements(t *testing.T) {
 	d := newLink(t, true)
 	inBubble(t, d.pool(time.Second), func(r *rig) {
-		call := host.Request{Tool: "busy", Session: "ann", Concurrent: true}
+		call := driver.Request{Tool: "busy", Session: "ann", Concurrent: true}
 		running := r.start(r.Context(), call)
 		time.Sleep(2 * time.Second)
 		began, waiting := time.Now(), r.start(r.Context(), call)
@@ -121,8 +121,8 @@ func TestCallsOfASessionKeepTheirOrderAndStateWhileItLeavesAnOldSandbox(t *testi
 			new(remembering).adapter(c, l)
 		}
 		inBubbleNow(t, change, func(r *rig) {
-			say := func(word string) host.Request {
-				return host.Request{Tool: "say", Session: "ann", Affinity: affinity, Payload: []byte(word)}
+			say := func(word string) driver.Request {
+				return driver.Request{Tool: "say", Session: "ann", Affinity: affinity, Payload: []byte(word)}
 			}
 			r.must(say("a"))
 			d.switchOn()
@@ -136,7 +136,7 @@ func TestCallsOfASessionKeepTheirOrderAndStateWhileItLeavesAnOldSandbox(t *testi
 					r.Errorf("%s: %v", affinity, err)
 				}
 			}
-			if said := string(r.must(say("f"))); said != "abcdef" || d.versionOf(r.ranOn(host.Request{Session: "ann"})) != 2 {
+			if said := string(r.must(say("f"))); said != "abcdef" || d.versionOf(r.ranOn(driver.Request{Session: "ann"})) != 2 {
 				r.Errorf("%s: the session has said %q, or is still at its old worker", affinity, said)
 			}
 		})
@@ -158,7 +158,7 @@ func TestSessionStaysAtItsOldWorkerUntilANewOneHasStarted(t *testing.T) {
 			l.Hooks["session_save"] = func(ctx context.Context, c *hosttest.Call) ([]byte, error) { saves.Add(1); return save(ctx, c) }
 		}
 		inBubbleNow(t, change, func(r *rig) {
-			ann := host.Request{Tool: "say", Session: "ann", Payload: []byte("a")}
+			ann := driver.Request{Tool: "say", Session: "ann", Payload: []byte("a")}
 			r.must(ann)
 			time.Sleep(time.Minute)
 			isBroken.Store(true)
@@ -182,7 +182,7 @@ func TestSessionStaysAtItsOldWorkerUntilANewOneHasStarted(t *testing.T) {
 // failStartsWhile has each start fail at whose end isBroken holds.
 func failStartsWhile(l *hosttest.Launcher, isBroken func() bool) {
 	start := l.OnLaunch
-	l.OnLaunch = func(ctx context.Context, spec host.Spec, n int) error {
+	l.OnLaunch = func(ctx context.Context, spec driver.Spec, n int) error {
 		if err := start(ctx, spec, n); err != nil || !isBroken() {
 			return err
 		}
@@ -202,7 +202,7 @@ func TestStartThatAReplacementUpsetsFailsNoCall(t *testing.T) {
 		r.ready()
 		d.switchOn()
 		time.AfterFunc(time.Second, func() { isUpset.Store(true); d.switchOn() })
-		if got := d.versionOf(r.ranOn(host.Request{})); got != 3 {
+		if got := d.versionOf(r.ranOn(driver.Request{})); got != 3 {
 			r.Errorf("the call got version %d", got)
 		}
 	})
@@ -215,7 +215,7 @@ func TestSessionIsNotToldOfAWorkerThatHasOnlyRestoredIt(t *testing.T) {
 		new(remembering).adapter(c, l)
 	}
 	inBubble(t, change, func(r *rig) {
-		ann := host.Request{Tool: "say", Session: "ann", Payload: []byte("a")}
+		ann := driver.Request{Tool: "say", Session: "ann", Payload: []byte("a")}
 		r.must(ann)
 		d.switchOn()
 		r.fails(ann, errdefs.Conflict)
@@ -235,7 +235,7 @@ func TestCallsThatRunOrWaitGiveNoAnswerFromARemovedFolder(t *testing.T) {
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
-		runs, waits := r.start(r.Context(), host.Request{Tool: "work"}), r.start(r.Context(), host.Request{Tool: "work"})
+		runs, waits := r.start(r.Context(), driver.Request{Tool: "work"}), r.start(r.Context(), driver.Request{Tool: "work"})
 		if err := os.Remove(d.path); err != nil {
 			r.Fatal(err)
 		}
@@ -246,16 +246,16 @@ func TestCallsThatRunOrWaitGiveNoAnswerFromARemovedFolder(t *testing.T) {
 
 func TestAnswerThatARemovedPoolCannotCheckMayHaveRun(t *testing.T) {
 	d := newDataLink(t)
-	var other host.PoolConfig
+	var other pool.Config
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		other = c.Pools[0]
 		other.Name = "other"
 		d.sharedPool(time.Millisecond)(c, l)
 	}
 	inBubble(t, change, func(r *rig) {
-		unread := r.open(host.Request{Tool: "echo"})
+		unread := r.open(driver.Request{Tool: "echo"})
 		time.Sleep(time.Second)
-		if err := r.ChangePools(r.Context(), []host.PoolConfig{other}); err != nil {
+		if err := r.ChangePools(r.Context(), []pool.Config{other}); err != nil {
 			r.Fatal(err)
 		}
 		d.switchOn()
@@ -273,9 +273,9 @@ func TestSessionThatOtherCallsKeepAtAnOldSandboxIsRefusedAndGoesOnLater(t *testi
 		one(c, l)
 	}
 	inBubble(t, change, func(r *rig) {
-		ann := host.Request{Tool: "say", Session: "ann", Affinity: driver.AffinityHome, Payload: []byte("a")}
+		ann := driver.Request{Tool: "say", Session: "ann", Affinity: driver.AffinityHome, Payload: []byte("a")}
 		r.must(ann)
-		long := r.start(r.Context(), host.Request{Tool: "busy"})
+		long := r.start(r.Context(), driver.Request{Tool: "busy"})
 		d.switchOn()
 		short, cancel := context.WithTimeout(r.Context(), time.Second/2)
 		defer cancel()
@@ -302,7 +302,7 @@ func TestSessionIsToldOfAReplacementAndThenGetsANewWorkerOfItsOwn(t *testing.T) 
 			}
 		}
 		inBubbleNow(t, change, func(r *rig) {
-			ann := host.Request{Tool: "echo", Session: "ann", Idempotent: true}
+			ann := driver.Request{Tool: "echo", Session: "ann", Idempotent: true}
 			r.must(ann)
 			d.switchOn()
 			r.wantRan(r.fails(ann, errdefs.Conflict), false)
@@ -310,7 +310,7 @@ func TestSessionIsToldOfAReplacementAndThenGetsANewWorkerOfItsOwn(t *testing.T) 
 				r.Errorf("hooks %t: the next call got version %d", hasHooks, got)
 			}
 			time.AfterFunc(time.Second/2, d.switchOn)
-			r.wantRan(r.fails(host.Request{Tool: "work", Session: "ann", Idempotent: true}, errdefs.Conflict), true)
+			r.wantRan(r.fails(driver.Request{Tool: "work", Session: "ann", Idempotent: true}, errdefs.Conflict), true)
 			r.wantRan(r.fails(ann, errdefs.Conflict), false)
 			if got := d.versionOf(r.ranOn(ann)); got != 3 {
 				r.Errorf("hooks %t: the call after a cut one got version %d", hasHooks, got)
@@ -322,7 +322,7 @@ func TestSessionIsToldOfAReplacementAndThenGetsANewWorkerOfItsOwn(t *testing.T) 
 func TestSessionKeepsItsWorkerIfAMissingPathComesBack(t *testing.T) {
 	d := newDataLink(t)
 	inBubble(t, d.pool(50*time.Millisecond), func(r *rig) {
-		ann := host.Request{Tool: "echo", Session: "ann"}
+		ann := driver.Request{Tool: "echo", Session: "ann"}
 		worker := r.ranOn(ann)
 		if err := os.Rename(d.path, d.path+".away"); err != nil {
 			r.Fatal(err)
@@ -342,16 +342,16 @@ func TestCallDuringWhichAFolderIsReplacedGivesNoAnswerOfItsOldSandbox(t *testing
 	inBubble(t, d.sharedPool(50*time.Millisecond), func(r *rig) {
 		r.ready()
 		time.AfterFunc(time.Second/2, d.switchOn)
-		e := r.fails(host.Request{Tool: "work"}, errdefs.Conflict)
+		e := r.fails(driver.Request{Tool: "work"}, errdefs.Conflict)
 		if !e.MayHaveRun || !strings.Contains(e.Message, d.path) {
 			r.Errorf("the error is %+v", e)
 		}
 		time.AfterFunc(time.Second/2, d.switchOn)
-		again := r.open(host.Request{Tool: "work", Idempotent: true})
+		again := r.open(driver.Request{Tool: "work", Idempotent: true})
 		if _, err := again.Recv(r.Context()); err != nil || d.versionOf(again.Worker()) != 3 {
 			r.Errorf("an idempotent call got version %d: %v", d.versionOf(again.Worker()), err)
 		}
-		stream := r.open(host.Request{Tool: "count", Stream: true})
+		stream := r.open(driver.Request{Tool: "count", Stream: true})
 		if _, err := stream.Recv(r.Context()); err != nil {
 			r.Fatal(err)
 		}
@@ -365,14 +365,14 @@ func TestSlowStreamThatIsCutCostsNoWorker(t *testing.T) {
 	d := newDataLink(t)
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		d.sharedPool(50*time.Millisecond)(c, l)
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "slow", Stream: true}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "slow", Stream: true}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 			time.Sleep(time.Second)
 			defer time.Sleep(5 * time.Second)
 			return nil, c.Emit(ctx, nil)
 		}})
 	}
 	inBubble(t, change, func(r *rig) {
-		stream := r.open(host.Request{Tool: "slow", Stream: true})
+		stream := r.open(driver.Request{Tool: "slow", Stream: true})
 		worker := r.launcher.Worker(stream.Worker())
 		d.switchOn()
 		_, err := stream.Recv(r.Context())
@@ -390,7 +390,7 @@ func TestCallDuringWhichAFileIsReplacedEndsWell(t *testing.T) {
 	inBubble(t, d.sharedPool(50*time.Millisecond), func(r *rig) {
 		r.ready()
 		time.AfterFunc(time.Second/2, d.switchOn)
-		r.must(host.Request{Tool: "work"})
+		r.must(driver.Request{Tool: "work"})
 	})
 }
 
@@ -405,7 +405,7 @@ func TestFolderThatIsReplacedFasterThanAWorkerStartsRunsNoCall(t *testing.T) {
 				d.switchOn()
 			}
 		})
-		e := r.fails(host.Request{Tool: "echo"}, errdefs.Conflict)
+		e := r.fails(driver.Request{Tool: "echo"}, errdefs.Conflict)
 		if e.MayHaveRun || !strings.Contains(e.Hint, "folder around") {
 			r.Errorf("the error is %+v", e)
 		}
@@ -421,7 +421,7 @@ func TestPathInsideAnotherReadableFolderIsReplacedFreely(t *testing.T) {
 	}
 	outside := t.TempDir()
 	inBubble(t, change, func(r *rig) {
-		ann := host.Request{Tool: "work", Session: "ann"}
+		ann := driver.Request{Tool: "work", Session: "ann"}
 		r.must(ann)
 		time.Sleep(time.Minute)
 		launches := r.launcher.Launches()
@@ -451,15 +451,15 @@ func TestInnerLinkThatTakesAnotherWayToItsFolderCountsAsReplaced(t *testing.T) {
 		c.Pools[0].Size, c.Pools[0].Settings.Sandbox = 1, sandbox.Policy{Read: []string{d.path, filepath.Dir(d.path)}}.String()
 	}
 	inBubble(t, change, func(r *rig) {
-		first := r.ranOn(host.Request{})
+		first := r.ranOn(driver.Request{})
 		if err := errors.Join(os.Rename(staging, released), point(released)); err != nil {
 			r.Fatal(err)
 		}
-		second := r.ranOn(host.Request{})
+		second := r.ranOn(driver.Request{})
 		if err := errors.Join(os.Symlink(released, staging), point(staging)); err != nil {
 			r.Fatal(err)
 		}
-		if third := r.ranOn(host.Request{}); second == first || third == second {
+		if third := r.ranOn(driver.Request{}); second == first || third == second {
 			r.Errorf("the calls ran on %s, %s and %s", first, second, third)
 		}
 	})
@@ -472,7 +472,7 @@ func TestLongCallsAndReplacementsPileUpNoWorkers(t *testing.T) {
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
 		for range 10 {
-			r.start(ctx, host.Request{Tool: "stuck"})
+			r.start(ctx, driver.Request{Tool: "stuck"})
 			time.Sleep(time.Second)
 			d.switchOn()
 		}
@@ -493,17 +493,17 @@ func TestCallThatLeavesTheQueueLetsABusyOldWorkerBeReplaced(t *testing.T) {
 		long, endLong := context.WithCancel(r.Context())
 		defer endLong()
 		waiting, leave := context.WithCancel(r.Context())
-		r.start(long, host.Request{Tool: "work"})
-		r.start(long, host.Request{Tool: "stuck"})
-		r.start(waiting, host.Request{Tool: "echo"})
+		r.start(long, driver.Request{Tool: "work"})
+		r.start(long, driver.Request{Tool: "stuck"})
+		r.start(waiting, driver.Request{Tool: "echo"})
 		d.switchOn()
-		r.start(waiting, host.Request{Tool: "echo"}) // It has the next worker started, after the two that wait.
+		r.start(waiting, driver.Request{Tool: "echo"}) // It has the next worker started, after the two that wait.
 		time.Sleep(time.Second / 2)
 		d.switchOn()
 		time.Sleep(3 * time.Second)
 		leave()
 		time.Sleep(time.Second)
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 	})
 }
 
@@ -518,10 +518,10 @@ func TestHomeStaysDespiteAnEarlierRenewalAReloadAndLongCallsWhileNoWorkerStarts(
 			failStartsWhile(l, isBroken.Load)
 		}
 		inBubbleNow(t, change, func(r *rig) {
-			long := r.open(host.Request{Tool: "stuck"})
+			long := r.open(driver.Request{Tool: "stuck"})
 			defer long.Close()
 			d.switchOn()
-			ann := host.Request{Tool: "echo", Session: "ann", Affinity: driver.AffinityHome}
+			ann := driver.Request{Tool: "echo", Session: "ann", Affinity: driver.AffinityHome}
 			home := r.launcher.Worker(r.ranOn(ann))
 			if perSession {
 				d.switchOn()

@@ -6,14 +6,15 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // restored records a session as a backup does: without an owner.
-func (n *nodes) restored(id host.SessionID, pool string) {
+func (n *nodes) restored(id driver.SessionID, pool string) {
 	n.Helper()
-	if _, err := n.members["n1"].MemoryRegistry.OpenSession(n.Context(), host.Session{ID: id, Pool: pool}); err != nil {
+	if _, err := n.members["n1"].MemoryRegistry.OpenSession(n.Context(), driver.Session{ID: id, Pool: pool}); err != nil {
 		n.Fatal(err)
 	}
 }
@@ -28,7 +29,7 @@ func TestCallsOfARestoredSessionWaitForItsOwner(t *testing.T) {
 		n.restored("s", pool)
 		places := make(chan string)
 		for _, via := range []string{"n1", "n2", "n3"} {
-			go func() { places <- n.where(via, host.Request{Tool: "echo", Session: "s", Pool: pool}) }()
+			go func() { places <- n.where(via, driver.Request{Tool: "echo", Session: "s", Pool: pool}) }()
 		}
 		time.Sleep(time.Second)
 		if runs := n.runs("n1") + n.runs("n2"); runs != 0 {

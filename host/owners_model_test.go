@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -31,40 +32,40 @@ type ownersModel struct {
 
 	nodes    *owners
 	ids      []string // of the nodes
-	sessions []host.SessionID
+	sessions []driver.SessionID
 	down     map[string]bool
 	pending  []*modelCallAway
 
 	mu      sync.Mutex // guards all below
-	running map[host.SessionID]map[*hosttest.Call]string
+	running map[driver.SessionID]map[*hosttest.Call]string
 	greeted map[greeting]bool
-	opened  map[host.SessionID]bool
+	opened  map[driver.SessionID]bool
 	broken  []string
 }
 
 // greeting is a session at a home, of the homes that it had by that worker.
 type greeting struct {
-	session host.SessionID
-	worker  host.WorkerID
+	session driver.SessionID
+	worker  driver.WorkerID
 	epoch   uint64
 }
 
 type modelCallAway struct {
-	session host.SessionID
+	session driver.SessionID
 	done    <-chan error
 }
 
 func newOwnersModel(t *testing.T, rt *rapid.T) *ownersModel {
 	t.Helper()
 	m := &ownersModel{
-		T: rt, sessions: []host.SessionID{"hint", "strict", "concurrent"}, down: map[string]bool{},
-		running: map[host.SessionID]map[*hosttest.Call]string{}, greeted: map[greeting]bool{}, opened: map[host.SessionID]bool{},
+		T: rt, sessions: []driver.SessionID{"hint", "strict", "concurrent"}, down: map[string]bool{},
+		running: map[driver.SessionID]map[*hosttest.Call]string{}, greeted: map[greeting]bool{}, opened: map[driver.SessionID]bool{},
 	}
 	n := newNodes(t, 3, leased(func(id string, c *host.Config, l *hosttest.Launcher) {
 		c.Pools[0].Breaker.Threshold, c.Pools[0].Barrier.Taint = -1, 0
 		c.SessionTTL = -1
 		l.Slots = 2
-		l.Tools = []hosttest.Tool{{Tool: host.Tool{Name: "t"}, Run: m.tool(id)}}
+		l.Tools = []hosttest.Tool{{Tool: driver.Tool{Name: "t"}, Run: m.tool(id)}}
 		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){
 			"session_open": m.hook(id, true), "session_restore": m.hook(id, true),
 			"session_save": m.hook(id, false), "session_close": func(context.Context, *hosttest.Call) ([]byte, error) { return nil, nil },
@@ -190,10 +191,10 @@ func (m *ownersModel) up() (ids []string) {
 	return ids
 }
 
-func (m *ownersModel) request(id host.SessionID) host.Request {
-	req := host.Request{Tool: "t", Session: id, Idempotent: true, Concurrent: id == "concurrent"}
+func (m *ownersModel) request(id driver.SessionID) driver.Request {
+	req := driver.Request{Tool: "t", Session: id, Idempotent: true, Concurrent: id == "concurrent"}
 	if id == "strict" {
-		req.Affinity = host.AffinityStrictQueue
+		req.Affinity = driver.AffinityStrictQueue
 	}
 	return req
 }

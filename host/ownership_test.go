@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -34,7 +35,7 @@ func newOwners(n *nodes) *owners {
 	o := &owners{nodes: n, deaf: map[string]*atomic.Bool{}}
 	for id, m := range n.members {
 		o.deaf[id] = &atomic.Bool{}
-		m.OnOwner = func(c host.OwnerChange) {
+		m.OnOwner = func(c driver.OwnerChange) {
 			if !o.deaf[id].Load() {
 				n.rigs[id].OwnerChanged(c)
 			}
@@ -95,26 +96,26 @@ func (n *owners) comesBack(id string) {
 	n.deaf[id].Store(false)
 }
 
-const noteds, noted = host.SessionID("s"), "noted"
+const noteds, noted = driver.SessionID("s"), "noted"
 
 func TestFailedOverSessionIsRestoredByItsNewOwner(t *testing.T) {
 	d := newDiaries(2)
 	bubbleOfOwners(t, 2, d.hooked(allHooks...), func(n *owners) {
-		n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 		s := n.rigs["n1"].sessionsOf()[0]
-		if _, err := n.members["n1"].SetState(n.Context(), noteds, s.Epoch, host.StateChange{Key: "k", Value: []byte("v")}); err != nil {
+		if _, err := n.members["n1"].SetState(n.Context(), noteds, s.Epoch, driver.StateChange{Key: "k", Value: []byte("v")}); err != nil {
 			n.Fatal(err)
 		}
 		n.lose("n1", "n2")
 		for range 2 {
-			n.rigs["n2"].must(host.Request{Tool: noted, Session: noteds})
+			n.rigs["n2"].must(driver.Request{Tool: noted, Session: noteds})
 		}
 		d.want(n, "n1", "open s", "noted s")
 		d.want(n, "n2", "restore state=map[k:v] saved=%!s(<nil>) s", "noted s", "noted s")
 		n.comesBack("n1")
 		time.Sleep(time.Second)
 		d.want(n, "n1", "close moved=true s")
-		n.rigs["n1"].must(host.Request{Tool: noted, Session: noteds})
+		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 		d.want(n, "n2", "noted s")
 	})
 }
@@ -122,7 +123,7 @@ func TestFailedOverSessionIsRestoredByItsNewOwner(t *testing.T) {
 func TestStrictSessionGoesOnAtItsNewOwner(t *testing.T) {
 	d := newDiaries(2)
 	bubbleOfOwners(t, 2, d.hooked("open", "restore"), func(n *owners) {
-		call := host.Request{Tool: noted, Session: noteds, Affinity: host.AffinityStrictQueue}
+		call := driver.Request{Tool: noted, Session: noteds, Affinity: driver.AffinityStrictQueue}
 		n.rigs["n1"].must(call)
 		n.lose("n1", "n2")
 		n.rigs["n2"].must(call)
@@ -140,7 +141,7 @@ func TestCallsOfASessionThatIsLostGoToItsNewOwner(t *testing.T) {
 		n.opened("s", "n1")
 		var all []<-chan error
 		for range 3 { // one runs, and two wait for their turn
-			all = append(all, n.rigs["n1"].start(n.Context(), host.Request{Tool: "work", Session: "s", Idempotent: true}))
+			all = append(all, n.rigs["n1"].start(n.Context(), driver.Request{Tool: "work", Session: "s", Idempotent: true}))
 		}
 		on := n.rigs["n1"].launcher.Live()
 		n.move("s", "n2")
@@ -173,8 +174,8 @@ func TestCallsOfASessionThatIsLostGoToItsNewOwner(t *testing.T) {
 func TestCallThatWaitsForASlotLeavesWithItsSession(t *testing.T) {
 	bubbleOfOwners(t, 2, func(_ string, c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size = 1 }, func(n *owners) {
 		n.opened("s", "n1")
-		_ = n.rigs["n1"].open(host.Request{Tool: "busy", Pool: "ml"})
-		waiting := n.rigs["n1"].start(n.Context(), host.Request{Tool: "echo", Session: "s"})
+		_ = n.rigs["n1"].open(driver.Request{Tool: "busy", Pool: "ml"})
+		waiting := n.rigs["n1"].start(n.Context(), driver.Request{Tool: "echo", Session: "s"})
 		took := timed(func() {
 			n.move("s", "n2")
 			if err := <-waiting; err != nil {
@@ -191,7 +192,7 @@ func TestOtherSessionsOfTheNodeGoOn(t *testing.T) {
 	bubbleOfOwners(t, 2, nil, func(n *owners) {
 		n.opened("a", "n1")
 		n.opened("b", "n1")
-		running := n.rigs["n1"].start(n.Context(), host.Request{Tool: "work", Session: "b"})
+		running := n.rigs["n1"].start(n.Context(), driver.Request{Tool: "work", Session: "b"})
 		n.move("a", "n2")
 		if err := <-running; err != nil {
 			n.Error(err)
@@ -203,10 +204,10 @@ func TestLeaseThatIsRegainedChangesNothing(t *testing.T) {
 	d := newDiaries(1)
 	bubbleOfOwners(t, 1, d.hooked(allHooks...), func(n *owners) {
 		r := n.rigs["n1"]
-		r.must(host.Request{Tool: noted, Session: noteds})
-		running := r.start(n.Context(), host.Request{Tool: "work", Session: noteds})
+		r.must(driver.Request{Tool: noted, Session: noteds})
+		running := r.start(n.Context(), driver.Request{Tool: "work", Session: noteds})
 		n.members["n1"].SetLease(false)
-		waiting := r.start(n.Context(), host.Request{Tool: noted, Session: noteds})
+		waiting := r.start(n.Context(), driver.Request{Tool: noted, Session: noteds})
 		time.Sleep(2 * time.Second)
 		n.members["n1"].SetLease(true)
 		for _, c := range []<-chan error{running, waiting} {
@@ -226,7 +227,7 @@ func TestWorkerThatWasFrozenForTooLongIsNoCrash(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubbleOfOwners(t, 1, func(_ string, c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Barrier.Taint = time.Minute }, func(n *owners) {
 				r := n.rigs["n1"]
-				c := r.open(host.Request{Tool: "busy", Session: "s"})
+				c := r.open(driver.Request{Tool: "busy", Session: "s"})
 				n.members["n1"].SetLease(holds)
 				r.launcher.Worker(c.Worker()).CrashBy("SIGKILL") // as the shim does
 				_, err := c.Recv(r.Context())
@@ -248,11 +249,11 @@ func TestDisownKillsWorkersThatRunASessionsCallOrArePinned(t *testing.T) {
 	bubbleOfOwners(t, 1, func(_ string, c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size = 4 }, func(n *owners) {
 		r := n.rigs["n1"]
 		r.ready()
-		strict := r.open(host.Request{Tool: "echo", Session: "strict", Affinity: host.AffinityStrictQueue})
+		strict := r.open(driver.Request{Tool: "echo", Session: "strict", Affinity: driver.AffinityStrictQueue})
 		_, _ = strict.Recv(r.Context())
-		running := r.open(host.Request{Tool: "busy", Session: "running"})
-		without := r.open(host.Request{Tool: "busy"})
-		waiting := r.start(n.Context(), host.Request{Tool: "echo", Session: "running"})
+		running := r.open(driver.Request{Tool: "busy", Session: "running"})
+		without := r.open(driver.Request{Tool: "busy"})
+		waiting := r.start(n.Context(), driver.Request{Tool: "echo", Session: "running"})
 		n.members["n1"].SetLease(false)
 		r.Disown()
 		for _, w := range r.launcher.Workers() {
@@ -274,7 +275,7 @@ func TestDisownKillsWorkersThatRunASessionsCallOrArePinned(t *testing.T) {
 			n.Errorf("%d sessions are in use", s.Sessions)
 		}
 		n.members["n1"].Register()
-		for _, id := range []host.SessionID{"strict", "running"} {
+		for _, id := range []driver.SessionID{"strict", "running"} {
 			n.move(id, "n1")
 		}
 		if err := <-waiting; err != nil {
@@ -303,11 +304,11 @@ func TestExpiredIDIsOpenedAnewFromAnyNode(t *testing.T) {
 	bubbleOfOwners(t, 2, func(_ string, c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = time.Minute }, func(n *owners) {
 		n.opened("s", "n1")
 		time.Sleep(2 * time.Minute)
-		n.rigs["n2"].fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionExpired)
-		n.rigs["n2"].must(host.Request{Tool: "echo", Session: "s"})
-		n.rigs["n1"].must(host.Request{Tool: "echo", Session: "s", MustExist: true})
+		n.rigs["n2"].fails(driver.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionExpired)
+		n.rigs["n2"].must(driver.Request{Tool: "echo", Session: "s"})
+		n.rigs["n1"].must(driver.Request{Tool: "echo", Session: "s", MustExist: true})
 		time.Sleep(time.Minute + time.Nanosecond) // its owner hasn't swept it yet
-		n.rigs["n1"].must(host.Request{Tool: "echo", Session: "s"})
+		n.rigs["n1"].must(driver.Request{Tool: "echo", Session: "s"})
 	})
 }
 
@@ -336,8 +337,8 @@ func TestSessionThatWasClosedElsewhereIsForgotten(t *testing.T) {
 		if s := n.rigs["n1"].Status(); s.Sessions != 0 {
 			n.Errorf("%d sessions are in use", s.Sessions)
 		}
-		n.rigs["n1"].fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
-		n.rigs["n1"].must(host.Request{Tool: "echo", Session: "s"})
+		n.rigs["n1"].fails(driver.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
+		n.rigs["n1"].must(driver.Request{Tool: "echo", Session: "s"})
 	})
 }
 
@@ -345,14 +346,14 @@ func TestOutdatedOwnerChangeDoesNothing(t *testing.T) {
 	bubbleOfOwners(t, 2, nil, func(n *owners) {
 		n.opened("s", "n1")
 		r := n.rigs["n1"]
-		running := r.start(n.Context(), host.Request{Tool: "work", Session: "s"})
+		running := r.start(n.Context(), driver.Request{Tool: "work", Session: "s"})
 		old := r.sessionsOf()[0]
 		old.Epoch--
 		other, _ := n.members["n2"].Self()
-		r.OwnerChanged(host.OwnerChange{Session: old, Owner: other})
-		r.OwnerChanged(host.OwnerChange{Session: host.Session{ID: "s"}})
-		r.OwnerChanged(host.OwnerChange{Session: r.sessionsOf()[0], Owner: old.Owner, Mine: true})
-		r.OwnerChanged(host.OwnerChange{Session: host.Session{ID: "unknown", Epoch: 9}, Owner: other})
+		r.OwnerChanged(driver.OwnerChange{Session: old, Owner: other})
+		r.OwnerChanged(driver.OwnerChange{Session: driver.Session{ID: "s"}})
+		r.OwnerChanged(driver.OwnerChange{Session: r.sessionsOf()[0], Owner: old.Owner, Mine: true})
+		r.OwnerChanged(driver.OwnerChange{Session: driver.Session{ID: "unknown", Epoch: 9}, Owner: other})
 		if err := <-running; err != nil {
 			n.Error(err)
 		}
@@ -366,12 +367,12 @@ func TestSessionThatMovesAwayAndBackUnnoticedGetsANewEntry(t *testing.T) {
 	d := newDiaries(2)
 	bubbleOfOwners(t, 2, d.hooked("open", "restore"), func(n *owners) {
 		r := n.rigs["n1"]
-		r.must(host.Request{Tool: noted, Session: noteds})
+		r.must(driver.Request{Tool: noted, Session: noteds})
 		n.deaf["n1"].Store(true)
 		n.move(noteds, "n2")
 		n.deaf["n1"].Store(false)
 		n.move(noteds, "n1")
-		r.must(host.Request{Tool: noted, Session: noteds})
+		r.must(driver.Request{Tool: noted, Session: noteds})
 		d.want(n, "n1", "open s", "noted s", "restore state=map[] saved=%!s(<nil>) s", "noted s")
 	})
 }
@@ -382,7 +383,7 @@ func TestRoomIsWhatIsLeftOfMaxSessions(t *testing.T) {
 		broken := c.Pools[0]
 		broken.Name = "broken"
 		c.Pools = append(c.Pools, broken)
-		l.OnLaunch = func(_ context.Context, spec host.Spec, _ int) error {
+		l.OnLaunch = func(_ context.Context, spec driver.Spec, _ int) error {
 			if spec.Pool == "broken" {
 				return errdefs.New(errdefs.StartFailed, "no")
 			}
@@ -399,7 +400,7 @@ func TestRoomIsWhatIsLeftOfMaxSessions(t *testing.T) {
 		}
 		want(3)
 		for i := range 3 {
-			r.must(host.Request{Tool: "echo", Pool: "ml", Session: host.SessionID(fmt.Sprint(i))})
+			r.must(driver.Request{Tool: "echo", Pool: "ml", Session: driver.SessionID(fmt.Sprint(i))})
 		}
 		want(0)
 		_ = r.CloseSession(r.Context(), "0")
@@ -411,12 +412,12 @@ func TestRoomIsWhatIsLeftOfMaxSessions(t *testing.T) {
 
 func TestSavedBytesAreBounded(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.MaxSaved, c.MaxSessions = 10, 2 }, func(r *rig) {
-		take := func(id host.SessionID, size int) error {
-			return r.TakeSaved(host.SavedSession{ID: id, Epoch: 1, Saved: []byte(strings.Repeat("x", size))})
+		take := func(id driver.SessionID, size int) error {
+			return r.TakeSaved(driver.SavedSession{ID: id, Epoch: 1, Saved: []byte(strings.Repeat("x", size))})
 		}
 		r.wantReason(take("a", 11), errdefs.PayloadTooLarge)
 		r.wantReason(take("", 1), errdefs.InvalidArguments)
-		for _, id := range []host.SessionID{"a", "b", "a"} {
+		for _, id := range []driver.SessionID{"a", "b", "a"} {
 			if err := take(id, 10); err != nil {
 				r.Error(err)
 			}
@@ -429,7 +430,7 @@ func TestSavedBytesAreBounded(t *testing.T) {
 			r.Error(err)
 		}
 		time.Sleep(time.Minute)
-		for _, id := range []host.SessionID{"d", "e"} {
+		for _, id := range []driver.SessionID{"d", "e"} {
 			if err := take(id, 1); err != nil {
 				r.Errorf("what nobody came for is kept: %v", err)
 			}

@@ -12,13 +12,15 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestCallsSpreadOverTheWorkers(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		a, b := r.open(host.Request{Tool: "work"}), r.open(host.Request{Tool: "work"})
+		a, b := r.open(driver.Request{Tool: "work"}), r.open(driver.Request{Tool: "work"})
 		defer a.Close()
 		defer b.Close()
 		if a.Worker() == b.Worker() {
@@ -33,7 +35,7 @@ func TestWorkerWithSlotsRunsThatManyCalls(t *testing.T) {
 		took := timed(func() {
 			var all []<-chan error
 			for range 7 {
-				all = append(all, r.start(r.Context(), host.Request{Tool: "work"}))
+				all = append(all, r.start(r.Context(), driver.Request{Tool: "work"}))
 			}
 			for _, done := range all {
 				if err := <-done; err != nil {
@@ -56,7 +58,7 @@ func TestWaitingCallsAreServedInOrder(t *testing.T) {
 	var order []string
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		c.Pools[0].Size, c.Pools[0].QueueTimeout = 1, time.Minute
-		l.OnStart = func(_ *hosttest.Worker, inv host.Invocation) error {
+		l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error {
 			order = append(order, string(inv.Payload))
 			return nil
 		}
@@ -64,7 +66,7 @@ func TestWaitingCallsAreServedInOrder(t *testing.T) {
 	inBubble(t, change, func(r *rig) {
 		var all []<-chan error
 		for _, n := range []string{"a", "b", "c", "d", "e"} {
-			all = append(all, r.start(r.Context(), host.Request{Tool: "work", Payload: []byte(n)}))
+			all = append(all, r.start(r.Context(), driver.Request{Tool: "work", Payload: []byte(n)}))
 		}
 		for _, done := range all {
 			if err := <-done; err != nil {
@@ -81,9 +83,9 @@ func TestFullQueueRefusesAtOnce(t *testing.T) {
 	full := func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size, c.Pools[0].QueueSize = 1, 2 }
 	inBubble(t, full, func(r *rig) {
 		for range 3 {
-			r.start(r.Context(), host.Request{Tool: "work"})
+			r.start(r.Context(), driver.Request{Tool: "work"})
 		}
-		took := timed(func() { r.wantRan(r.fails(host.Request{Tool: "work"}, errdefs.QueueFull), false) })
+		took := timed(func() { r.wantRan(r.fails(driver.Request{Tool: "work"}, errdefs.QueueFull), false) })
 		if took != 0 {
 			r.Errorf("refused after %s", took)
 		}
@@ -96,9 +98,9 @@ func TestFullQueueRefusesAtOnce(t *testing.T) {
 func TestPoolWithoutAQueueRefusesWhatMustWait(t *testing.T) {
 	none := func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size, c.Pools[0].QueueSize = 1, -1 }
 	inBubble(t, none, func(r *rig) {
-		r.must(host.Request{Tool: "echo"})
-		done := r.start(r.Context(), host.Request{Tool: "work"})
-		r.fails(host.Request{Tool: "echo"}, errdefs.QueueFull)
+		r.must(driver.Request{Tool: "echo"})
+		done := r.start(r.Context(), driver.Request{Tool: "work"})
+		r.fails(driver.Request{Tool: "echo"}, errdefs.QueueFull)
 		if err := <-done; err != nil {
 			r.Error(err)
 		}
@@ -107,8 +109,8 @@ func TestPoolWithoutAQueueRefusesWhatMustWait(t *testing.T) {
 
 func TestWaitingTooLongIsAQueueTimeout(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
-		r.start(r.Context(), host.Request{Tool: "busy"})
-		took := timed(func() { r.wantRan(r.fails(host.Request{Tool: "echo"}, errdefs.QueueTimeout), false) })
+		r.start(r.Context(), driver.Request{Tool: "busy"})
+		took := timed(func() { r.wantRan(r.fails(driver.Request{Tool: "echo"}, errdefs.QueueTimeout), false) })
 		if took != 5*time.Second {
 			r.Errorf("took %s, want 5 s", took)
 		}
@@ -120,10 +122,10 @@ func TestWaitingTooLongIsAQueueTimeout(t *testing.T) {
 
 func TestCallerThatLeavesTheQueueHoldsNothing(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
-		r.start(r.Context(), host.Request{Tool: "work"})
+		r.start(r.Context(), driver.Request{Tool: "work"})
 		ctx, cancel := context.WithCancel(r.Context())
-		gone := r.start(ctx, host.Request{Tool: "busy"})
-		next := r.start(r.Context(), host.Request{Tool: "echo"})
+		gone := r.start(ctx, driver.Request{Tool: "busy"})
+		next := r.start(r.Context(), driver.Request{Tool: "echo"})
 		cancel()
 		r.wantRan(r.wantReason(<-gone, errdefs.Cancelled), false)
 		if took := timed(func() {
@@ -138,10 +140,10 @@ func TestCallerThatLeavesTheQueueHoldsNothing(t *testing.T) {
 
 func TestDeadlineInTheQueueNamesTheQueue(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
-		r.start(r.Context(), host.Request{Tool: "busy"})
+		r.start(r.Context(), driver.Request{Tool: "busy"})
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
 		defer cancel()
-		_, err := r.do(ctx, host.Request{Tool: "echo"})
+		_, err := r.do(ctx, driver.Request{Tool: "echo"})
 		e := r.wantReason(err, errdefs.Deadline)
 		r.wantRan(e, false)
 		if !strings.Contains(e.Message, "waited for a worker of pool ml") {
@@ -152,12 +154,12 @@ func TestDeadlineInTheQueueNamesTheQueue(t *testing.T) {
 
 func TestDeadWorkerIsReplacedAfterBackoff(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
-		r.fails(host.Request{Tool: "crash"}, errdefs.WorkerCrashed)
+		r.fails(driver.Request{Tool: "crash"}, errdefs.WorkerCrashed)
 		synctest.Wait()
-		if w := r.Workers("ml")[0]; w.State != host.WorkerDead {
+		if w := r.Workers("ml")[0]; w.State != pool.WorkerDead {
 			r.Errorf("the seat's worker is %s, want dead", w.State)
 		}
-		took := timed(func() { r.must(host.Request{Tool: "echo"}) })
+		took := timed(func() { r.must(driver.Request{Tool: "echo"}) })
 		if took < 5*time.Millisecond || took > 10*time.Millisecond {
 			r.Errorf("replaced after %s, want 5 to 10 ms", took)
 		}
@@ -176,14 +178,14 @@ func TestWorkersThatKeepDyingAreReplacedEverMoreSlowly(t *testing.T) {
 	inBubble(t, manyDeaths, func(r *rig) {
 		var last time.Duration
 		for range 13 {
-			last = timed(func() { r.fails(host.Request{Tool: "crash"}, errdefs.WorkerCrashed) })
+			last = timed(func() { r.fails(driver.Request{Tool: "crash"}, errdefs.WorkerCrashed) })
 		}
 		if last < 5*time.Second || last > 10*time.Second {
 			r.Errorf("the twelfth was replaced after %s, want 5 to 10 s", last)
 		}
 		time.Sleep(3 * time.Minute) // of a quiet life
-		r.fails(host.Request{Tool: "crash"}, errdefs.WorkerCrashed)
-		if took := timed(func() { r.must(host.Request{Tool: "echo"}) }); took > 10*time.Millisecond {
+		r.fails(driver.Request{Tool: "crash"}, errdefs.WorkerCrashed)
+		if took := timed(func() { r.must(driver.Request{Tool: "echo"}) }); took > 10*time.Millisecond {
 			r.Errorf("after a long life replaced after %s, want 10 ms", took)
 		}
 	})
@@ -192,13 +194,13 @@ func TestWorkersThatKeepDyingAreReplacedEverMoreSlowly(t *testing.T) {
 func TestWorkerThatServedWellIsReplacedAtOnceHoweverManyDiedBefore(t *testing.T) {
 	inBubble(t, manyDeaths, func(r *rig) {
 		for range 12 {
-			r.fails(host.Request{Tool: "crash"}, errdefs.WorkerCrashed)
+			r.fails(driver.Request{Tool: "crash"}, errdefs.WorkerCrashed)
 		}
 		for range 3 {
-			r.must(host.Request{Tool: "echo"})
+			r.must(driver.Request{Tool: "echo"})
 			synctest.Wait() // A result may arrive before the pool has counted its call.
-			r.fails(host.Request{Tool: "crash"}, errdefs.WorkerCrashed)
-			if took := timed(func() { r.must(host.Request{Tool: "echo"}) }); took > 0 {
+			r.fails(driver.Request{Tool: "crash"}, errdefs.WorkerCrashed)
+			if took := timed(func() { r.must(driver.Request{Tool: "echo"}) }); took > 0 {
 				r.Errorf("replaced after %s, want at once", took)
 			}
 		}
@@ -208,7 +210,7 @@ func TestWorkerThatServedWellIsReplacedAtOnceHoweverManyDiedBefore(t *testing.T)
 func TestPoolWithNoLiveWorkerSaysWhy(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		one(c, l)
-		l.OnLaunch = func(_ context.Context, _ host.Spec, n int) error {
+		l.OnLaunch = func(_ context.Context, _ driver.Spec, n int) error {
 			if n > 1 {
 				return errdefs.New(errdefs.StartFailed, "the disk is full")
 			}
@@ -216,8 +218,8 @@ func TestPoolWithNoLiveWorkerSaysWhy(t *testing.T) {
 		}
 	}
 	inBubble(t, change, func(r *rig) {
-		r.fails(host.Request{Tool: "crash"}, errdefs.WorkerCrashed)
-		e := r.fails(host.Request{Tool: "echo"}, errdefs.NoWorkers)
+		r.fails(driver.Request{Tool: "crash"}, errdefs.WorkerCrashed)
+		e := r.fails(driver.Request{Tool: "echo"}, errdefs.NoWorkers)
 		if !strings.Contains(e.Message, "the disk is full") {
 			r.Errorf("message %q doesn't say why", e.Message)
 		}
@@ -229,7 +231,7 @@ func TestPoolWithNoLiveWorkerSaysWhy(t *testing.T) {
 
 func TestReadyWaitsForEveryWorker(t *testing.T) {
 	slow := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnLaunch = func(_ context.Context, _ host.Spec, n int) error {
+		l.OnLaunch = func(_ context.Context, _ driver.Spec, n int) error {
 			time.Sleep(time.Duration(n) * time.Second)
 			return nil
 		}
@@ -256,7 +258,7 @@ func TestLaunchesAreBounded(t *testing.T) {
 	var running, most atomic.Int32
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		c.Pools[0].Size, c.LaunchLimit = 10, 3
-		l.OnLaunch = func(context.Context, host.Spec, int) error {
+		l.OnLaunch = func(context.Context, driver.Spec, int) error {
 			if n := running.Add(1); n > most.Load() {
 				most.Store(n)
 			}
@@ -277,7 +279,7 @@ func TestLaunchesAreBounded(t *testing.T) {
 
 func TestPoolThatCannotStartFailsAtOnce(t *testing.T) {
 	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnLaunch = func(context.Context, host.Spec, int) error {
+		l.OnLaunch = func(context.Context, driver.Spec, int) error {
 			e := errdefs.New(errdefs.StartFailed, "the adapter raised")
 			e.Exception = &errdefs.Exception{Type: "SyntaxError", Message: "invalid syntax"}
 			return e
@@ -289,7 +291,7 @@ func TestPoolThatCannotStartFailsAtOnce(t *testing.T) {
 			if e.Exception == nil || e.Where.Pool != "ml" {
 				r.Errorf("error %+v", e)
 			}
-			r.wantRan(r.fails(host.Request{Tool: "echo"}, errdefs.StartFailed), false)
+			r.wantRan(r.fails(driver.Request{Tool: "echo"}, errdefs.StartFailed), false)
 		})
 		if took != 0 {
 			r.Errorf("took %s", took)
@@ -299,7 +301,7 @@ func TestPoolThatCannotStartFailsAtOnce(t *testing.T) {
 
 func TestPoolThatFailedToStartComesUpLater(t *testing.T) {
 	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnLaunch = func(_ context.Context, _ host.Spec, n int) error {
+		l.OnLaunch = func(_ context.Context, _ driver.Spec, n int) error {
 			if n <= 4 {
 				return errors.New("not yet")
 			}
@@ -312,7 +314,7 @@ func TestPoolThatFailedToStartComesUpLater(t *testing.T) {
 		if err := r.Ready(r.Context()); err != nil {
 			r.Error(err)
 		}
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 		if s := r.settled(); s.LastStartError != "" {
 			r.Errorf("last start error %q, though the newest could start", s.LastStartError)
 		}
@@ -322,7 +324,7 @@ func TestPoolThatFailedToStartComesUpLater(t *testing.T) {
 func TestWorkerThatNeverGetsReadyTimesOut(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		c.Pools[0].StartTimeout = 7 * time.Second
-		l.OnLaunch = func(ctx context.Context, _ host.Spec, _ int) error { <-ctx.Done(); return ctx.Err() }
+		l.OnLaunch = func(ctx context.Context, _ driver.Spec, _ int) error { <-ctx.Done(); return ctx.Err() }
 	}
 	inBubble(t, change, func(r *rig) {
 		took := timed(func() { r.wantReason(r.Ready(r.Context()), errdefs.StartFailed) })
@@ -334,28 +336,28 @@ func TestWorkerThatNeverGetsReadyTimesOut(t *testing.T) {
 
 func TestCallDuringTheStartWaitsForIt(t *testing.T) {
 	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnLaunch = func(context.Context, host.Spec, int) error { time.Sleep(20 * time.Second); return nil }
+		l.OnLaunch = func(context.Context, driver.Spec, int) error { time.Sleep(20 * time.Second); return nil }
 	}
 	inBubble(t, change, func(r *rig) {
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
 		defer cancel()
-		_, err := r.do(ctx, host.Request{Tool: "echo"})
+		_, err := r.do(ctx, driver.Request{Tool: "echo"})
 		r.wantRan(r.wantReason(err, errdefs.PoolStarting), false)
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 	})
 }
 
 func TestShutdownLetsAcceptedCallsFinish(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
-		running := r.start(r.Context(), host.Request{Tool: "work"})
-		waiting := r.start(r.Context(), host.Request{Tool: "work"})
+		running := r.start(r.Context(), driver.Request{Tool: "work"})
+		waiting := r.start(r.Context(), driver.Request{Tool: "work"})
 		ended := make(chan error, 1)
 		go func() { ended <- r.stop() }()
 		synctest.Wait()
 		if s := r.Status().State; s != host.StateDraining {
 			r.Errorf("state %s", s)
 		}
-		r.wantRan(r.fails(host.Request{Tool: "echo"}, errdefs.Draining), false)
+		r.wantRan(r.fails(driver.Request{Tool: "echo"}, errdefs.Draining), false)
 		took := timed(func() {
 			if err := errors.Join(<-running, <-waiting, <-ended); err != nil {
 				r.Error(err)
@@ -367,7 +369,7 @@ func TestShutdownLetsAcceptedCallsFinish(t *testing.T) {
 		if s := r.Status().State; s != host.StateStopped {
 			r.Errorf("state %s", s)
 		}
-		r.fails(host.Request{Tool: "echo"}, errdefs.Draining)
+		r.fails(driver.Request{Tool: "echo"}, errdefs.Draining)
 		if !r.launcher.Workers()[0].Stopped() {
 			r.Error("the worker wasn't asked to stop")
 		}
@@ -377,8 +379,8 @@ func TestShutdownLetsAcceptedCallsFinish(t *testing.T) {
 func TestShutdownCutsShortWhatTakesTooLong(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) { one(c, l); c.ShutdownTimeout = 2 * time.Second }
 	inBubble(t, change, func(r *rig) {
-		running := r.start(r.Context(), host.Request{Tool: "stuck"})
-		waiting := r.start(r.Context(), host.Request{Tool: "work"})
+		running := r.start(r.Context(), driver.Request{Tool: "stuck"})
+		waiting := r.start(r.Context(), driver.Request{Tool: "work"})
 		took := timed(func() {
 			if err := r.stop(); err != nil {
 				r.Error(err)
@@ -394,10 +396,10 @@ func TestShutdownCutsShortWhatTakesTooLong(t *testing.T) {
 
 func TestShutdownDuringTheStartIsQuick(t *testing.T) {
 	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnLaunch = func(ctx context.Context, _ host.Spec, _ int) error { <-ctx.Done(); return ctx.Err() }
+		l.OnLaunch = func(ctx context.Context, _ driver.Spec, _ int) error { <-ctx.Done(); return ctx.Err() }
 	}
 	inBubble(t, change, func(r *rig) {
-		waiting := r.start(r.Context(), host.Request{Tool: "echo"})
+		waiting := r.start(r.Context(), driver.Request{Tool: "echo"})
 		if took := timed(func() { _ = r.stop() }); took != 0 {
 			r.Errorf("took %s", took)
 		}
@@ -417,13 +419,13 @@ func TestHostRunsOnlyOnce(t *testing.T) {
 
 func TestWorkersTellTheirState(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
-		c := r.open(host.Request{Tool: "busy"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
+		c := r.open(driver.Request{Tool: "busy"})
 		defer c.Close()
 		synctest.Wait()
 		busy, calls, sessions := 0, uint64(0), 0
 		for _, w := range r.Workers("") {
-			if w.State != host.WorkerReady || w.Slots != 1 || w.Process.PID == 0 || w.Node != "n1" || w.Pool != "ml" || w.StartedAt.IsZero() {
+			if w.State != pool.WorkerReady || w.Slots != 1 || w.Process.PID == 0 || w.Node != "n1" || w.Pool != "ml" || w.StartedAt.IsZero() {
 				r.Errorf("worker %+v", w)
 			}
 			busy, calls, sessions = busy+w.Busy, calls+w.Calls, sessions+w.Sessions
@@ -441,7 +443,7 @@ func TestConfigurationErrorsAreAllSaidAtOnce(t *testing.T) {
 	t.Parallel()
 	_, err := host.New(host.Config{
 		CallTimeout: -1, MaxSessions: -1,
-		Pools: []host.PoolConfig{{Name: "a b", Size: -1}, {Name: "x", Command: host.Command{Path: "p"}}, {Name: "x", Command: host.Command{Path: "p"}}},
+		Pools: []pool.Config{{Name: "a b", Size: -1}, {Name: "x", Command: driver.Command{Path: "p"}}, {Name: "x", Command: driver.Command{Path: "p"}}},
 	})
 	if errdefs.ReasonOf(err) != errdefs.InvalidConfig {
 		t.Fatalf("error %v", err)
@@ -458,21 +460,21 @@ func TestZeroConfigurationIsAHostWithoutPools(t *testing.T) {
 		if err := r.Ready(r.Context()); err != nil {
 			r.Error(err)
 		}
-		r.fails(host.Request{Tool: "echo"}, errdefs.ToolNotFound)
+		r.fails(driver.Request{Tool: "echo"}, errdefs.ToolNotFound)
 	})
 }
 
 // twoPools has echo in both, and a tool of its own in each.
 func twoPools(c *host.Config, l *hosttest.Launcher) {
-	c.Pools = append(c.Pools, host.PoolConfig{Name: "other", Command: host.Command{Path: "fake"}, Size: 1})
+	c.Pools = append(c.Pools, pool.Config{Name: "other", Command: driver.Command{Path: "fake"}, Size: 1})
 	c.Launcher = perPool{l, &hosttest.Launcher{Tools: append([]hosttest.Tool{
-		{Tool: host.Tool{Name: "only"}, Run: takes(0)},
+		{Tool: driver.Tool{Name: "only"}, Run: takes(0)},
 	}, tools()[0])}}
 }
 
 type perPool struct{ ml, other *hosttest.Launcher }
 
-func (p perPool) Launch(ctx context.Context, spec host.Spec, serve host.ToolServer) (host.Worker, error) {
+func (p perPool) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
 	if spec.Pool == "other" {
 		return p.other.Launch(ctx, spec, serve)
 	}
@@ -484,21 +486,21 @@ func TestToolIsFoundInTheOnlyPoolThatHasIt(t *testing.T) {
 		if err := r.Ready(r.Context()); err != nil {
 			r.Fatal(err)
 		}
-		c := r.open(host.Request{Tool: "only"})
+		c := r.open(driver.Request{Tool: "only"})
 		defer c.Close()
 		if c.Pool() != "other" {
 			r.Errorf("runs in %s", c.Pool())
 		}
-		e := r.fails(host.Request{Tool: "echo"}, errdefs.InvalidArguments)
+		e := r.fails(driver.Request{Tool: "echo"}, errdefs.InvalidArguments)
 		if !strings.Contains(e.Message, "ml, other") {
 			r.Errorf("message %q doesn't name the pools", e.Message)
 		}
 		if !strings.Contains(e.Hint, "--pool ml") {
 			r.Errorf("hint %q doesn't say how to name one", e.Hint)
 		}
-		r.must(host.Request{Tool: "echo", Pool: "other", Session: "s"})
-		r.must(host.Request{Tool: "echo", Session: "s"}) // the session's pool
-		r.fails(host.Request{Tool: "echo", Pool: "ml", Session: "s"}, errdefs.InvalidArguments)
+		r.must(driver.Request{Tool: "echo", Pool: "other", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"}) // the session's pool
+		r.fails(driver.Request{Tool: "echo", Pool: "ml", Session: "s"}, errdefs.InvalidArguments)
 		var names []string
 		for _, tool := range r.Tools("other") {
 			names = append(names, tool.Pool+"/"+tool.Name)
@@ -514,7 +516,7 @@ func TestCallThatMetADeadWorkerKeepsItsPlace(t *testing.T) {
 	refused := false
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		one(c, l)
-		l.OnStart = func(_ *hosttest.Worker, inv host.Invocation) error {
+		l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error {
 			if string(inv.Payload) == "b" && !refused {
 				refused = true
 				return errdefs.New(errdefs.WorkerCrashed, "its lane is gone")
@@ -526,7 +528,7 @@ func TestCallThatMetADeadWorkerKeepsItsPlace(t *testing.T) {
 	inBubble(t, change, func(r *rig) {
 		var all []<-chan error
 		for _, n := range []string{"a", "b", "c"} {
-			all = append(all, r.start(r.Context(), host.Request{Tool: "work", Payload: []byte(n)}))
+			all = append(all, r.start(r.Context(), driver.Request{Tool: "work", Payload: []byte(n)}))
 		}
 		for _, done := range all {
 			if err := <-done; err != nil {
@@ -546,12 +548,12 @@ func TestRunNamesAWorkerThatCannotBeStopped(t *testing.T) {
 			one(c, l)
 			l.OnStop = func(*hosttest.Worker) error { return context.DeadlineExceeded }
 		})
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 		w := r.launcher.Workers()[0]
 		if err := r.stop(); err == nil || !strings.Contains(err.Error(), string(w.Spec.Worker)) {
 			r.Errorf("Run: %v", err)
 		}
-		if state := r.Workers("")[0].State; state != host.WorkerStopping {
+		if state := r.Workers("")[0].State; state != pool.WorkerStopping {
 			r.Errorf("the worker is listed as %s", state)
 		}
 	})

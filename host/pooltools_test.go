@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
@@ -17,13 +19,13 @@ import (
 func (r *rig) offerAll(f func(context.Context, []byte) ([]byte, error), names ...string) {
 	r.Helper()
 	for _, name := range names {
-		if _, err := r.Offer(host.HostTool{Tool: host.Tool{Name: name}, Exposed: true, Func: f}); err != nil {
+		if _, err := r.Offer(host.HostTool{Tool: driver.Tool{Name: name}, Exposed: true, Func: f}); err != nil {
 			r.Fatal(err)
 		}
 	}
 }
 
-func asks(tool string) host.Request { return host.Request{Tool: "ask", Payload: []byte(tool)} }
+func asks(tool string) driver.Request { return driver.Request{Tool: "ask", Payload: []byte(tool)} }
 
 func TestWorkersCallAndSeeOnlyTheHostToolsOfTheirPool(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) {
@@ -51,8 +53,8 @@ func TestEmptyListOfHostToolsAllowsNone(t *testing.T) {
 }
 
 func TestConfinedWorkerGetsNoHostToolsWhileItsPoolLosesTheSandbox(t *testing.T) {
-	var open host.PoolConfig
-	asksLater := hosttest.Tool{Tool: host.Tool{Name: "later"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	var open pool.Config
+	asksLater := hosttest.Tool{Tool: driver.Tool{Name: "later"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 		time.Sleep(time.Second)
 		return c.Host(ctx, "secret", nil)
 	}}
@@ -63,9 +65,9 @@ func TestConfinedWorkerGetsNoHostToolsWhileItsPoolLosesTheSandbox(t *testing.T) 
 	}, func(r *rig) {
 		r.offerAll(says("ok"), "secret")
 		var calling sync.WaitGroup
-		calling.Go(func() { r.fails(host.Request{Tool: "later"}, errdefs.PermissionDenied) })
+		calling.Go(func() { r.fails(driver.Request{Tool: "later"}, errdefs.PermissionDenied) })
 		synctest.Wait()
-		if _, err := r.Reconfigure(r.Context(), []host.PoolConfig{open}); err != nil {
+		if _, err := r.Reconfigure(r.Context(), []pool.Config{open}); err != nil {
 			r.Error(err)
 		}
 		calling.Wait()
@@ -74,7 +76,7 @@ func TestConfinedWorkerGetsNoHostToolsWhileItsPoolLosesTheSandbox(t *testing.T) 
 }
 
 func TestConfinedWorkerCannotNameAnotherSession(t *testing.T) {
-	lies := hosttest.Tool{Tool: host.Tool{Name: "lie"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	lies := hosttest.Tool{Tool: driver.Tool{Name: "lie"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 		c.ID, c.Session = "another", "bob"
 		return c.Host(ctx, "whose", nil)
 	}}
@@ -86,7 +88,7 @@ func TestConfinedWorkerCannotNameAnotherSession(t *testing.T) {
 		r.offerAll(func(ctx context.Context, _ []byte) ([]byte, error) { return []byte(host.Ancestors(ctx)[0]), nil }, "whose")
 		honest := asks("whose")
 		honest.Session = "ann"
-		if got, forged := r.must(honest), r.must(host.Request{Tool: "lie", Session: "ann"}); string(got) != "ann" || len(forged) > 0 {
+		if got, forged := r.must(honest), r.must(driver.Request{Tool: "lie", Session: "ann"}); string(got) != "ann" || len(forged) > 0 {
 			r.Errorf("the host tool sees the sessions %q and %q", got, forged)
 		}
 	})
@@ -94,7 +96,7 @@ func TestConfinedWorkerCannotNameAnotherSession(t *testing.T) {
 
 func TestConfinedWorkerCannotSpeakToARelayAsANode(t *testing.T) {
 	const relay = "snakepit-mcp.http.a"
-	sends := hosttest.Tool{Tool: host.Tool{Name: "send"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	sends := hosttest.Tool{Tool: driver.Tool{Name: "send"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 		args, err := values.Encode(map[string][]byte{"json": c.Payload})
 		if err != nil {
 			return nil, err
@@ -108,16 +110,16 @@ func TestConfinedWorkerCannotSpeakToARelayAsANode(t *testing.T) {
 	inBubble(t, change, func(r *rig) {
 		r.offerAll(says("ok"), relay)
 		for _, message := range []string{`{"secret": "s", "note": {}}`, `{"secret": "s", "question": {}}`} {
-			r.must(host.Request{Tool: "send", Payload: []byte(message)})
+			r.must(driver.Request{Tool: "send", Payload: []byte(message)})
 		}
 		for _, message := range []string{`{"call": "c"}`, `{"secret": "s", "note": {}, "Session": "s"}`, `{"visit": {}}`, `[`} {
-			r.fails(host.Request{Tool: "send", Payload: []byte(message)}, errdefs.PermissionDenied)
+			r.fails(driver.Request{Tool: "send", Payload: []byte(message)}, errdefs.PermissionDenied)
 		}
 	})
 }
 
 func TestConfinedWorkerLeavesHostToolsToOthers(t *testing.T) {
-	floods := hosttest.Tool{Tool: host.Tool{Name: "flood"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	floods := hosttest.Tool{Tool: driver.Tool{Name: "flood"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 		for range 1000 {
 			go func() { _, _ = c.Host(ctx, "wait", nil) }()
 		}
@@ -132,7 +134,7 @@ func TestConfinedWorkerLeavesHostToolsToOthers(t *testing.T) {
 		r.offerAll(func(ctx context.Context, _ []byte) ([]byte, error) { <-ctx.Done(); return nil, ctx.Err() }, "wait")
 		r.offerAll(says("ok"), "search")
 		r.ready()
-		defer r.open(host.Request{Tool: "flood"}).Close()
+		defer r.open(driver.Request{Tool: "flood"}).Close()
 		synctest.Wait()
 		r.must(asks("search"))
 	})

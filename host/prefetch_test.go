@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -20,7 +22,7 @@ func TestPrefetchedCallsWaitInTheirWorker(t *testing.T) {
 	inBubble(t, prefetching(2, 1), func(r *rig) {
 		var calls []<-chan error
 		for range 7 {
-			calls = append(calls, r.start(r.Context(), host.Request{Tool: "work"}))
+			calls = append(calls, r.start(r.Context(), driver.Request{Tool: "work"}))
 		}
 		if s := r.settled(); s.Busy != 2 || s.Slots != 2 || s.Queued != 5 || s.Calls != 4 {
 			r.Errorf("busy %d of %d, queued %d, %d given to workers; want 2 of 2, 5 and 4", s.Busy, s.Slots, s.Queued, s.Calls)
@@ -38,7 +40,7 @@ func TestFreeSlotGoesBeforeAPlaceBehindARunningCall(t *testing.T) {
 	inBubble(t, prefetching(3, 2), func(r *rig) {
 		var calls []<-chan error
 		for range 3 {
-			calls = append(calls, r.start(r.Context(), host.Request{Tool: "work"}))
+			calls = append(calls, r.start(r.Context(), driver.Request{Tool: "work"}))
 		}
 		for _, w := range r.launcher.Workers() {
 			if w.Most() != 1 {
@@ -53,11 +55,11 @@ func TestNestedCallNeverWaitsInAWorker(t *testing.T) {
 	inBubble(t, prefetching(2, 1), func(r *rig) {
 		r.offer("nest", true, func(ctx context.Context, _ []byte) ([]byte, error) {
 			time.Sleep(100 * time.Millisecond)
-			return r.do(ctx, host.Request{Tool: "echo"})
+			return r.do(ctx, driver.Request{Tool: "echo"})
 		})
-		work := r.start(r.Context(), host.Request{Tool: "work"})
+		work := r.start(r.Context(), driver.Request{Tool: "work"})
 		took := timed(func() {
-			r.all([]<-chan error{r.start(r.Context(), host.Request{Tool: "ask", Payload: []byte("nest")}), work})
+			r.all([]<-chan error{r.start(r.Context(), driver.Request{Tool: "ask", Payload: []byte("nest")}), work})
 		})
 		if took != time.Second {
 			r.Errorf("took %s: the nested call waits for the slot that comes after a second", took)
@@ -67,9 +69,9 @@ func TestNestedCallNeverWaitsInAWorker(t *testing.T) {
 
 func TestFailFastCallNeverWaitsInItsHome(t *testing.T) {
 	inBubble(t, prefetching(2, 1), func(r *rig) {
-		home := r.opened(host.Request{Session: "s", Affinity: host.AffinityStrictFailFast})
+		home := r.opened(driver.Request{Session: "s", Affinity: driver.AffinityStrictFailFast})
 		r.occupyAlone(home)
-		r.fails(host.Request{Tool: "echo", Session: "s"}, errdefs.WorkerBusy)
+		r.fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.WorkerBusy)
 	})
 }
 
@@ -77,10 +79,10 @@ func TestFailFastCallNeverWaitsInItsHome(t *testing.T) {
 // runs for far longer than the grace, and one that gets its slot later and doesn't obey.
 func TestCancelOfACallThatWaitsInItsWorkerKillsNobody(t *testing.T) {
 	inBubble(t, prefetching(1, 2), func(r *rig) {
-		running := r.start(r.Context(), host.Request{Tool: "busy"})
+		running := r.start(r.Context(), driver.Request{Tool: "busy"})
 		ctx, cancel := context.WithCancel(r.Context())
-		waiting := r.start(ctx, host.Request{Tool: "echo"})
-		behind := r.start(r.Context(), host.Request{Tool: "echo"})
+		waiting := r.start(ctx, driver.Request{Tool: "echo"})
+		behind := r.start(r.Context(), driver.Request{Tool: "echo"})
 		cancel()
 		r.wantReason(<-waiting, errdefs.Cancelled)
 		synctest.Wait()
@@ -100,9 +102,9 @@ func TestGraceOfACallThatWaitsInItsWorkerBeginsWithItsSlot(t *testing.T) {
 		l.Deaf = true
 	}
 	inBubble(t, change, func(r *rig) {
-		running := r.start(r.Context(), host.Request{Tool: "busy"})
+		running := r.start(r.Context(), driver.Request{Tool: "busy"})
 		ctx, cancel := context.WithCancel(r.Context())
-		waiting := r.start(ctx, host.Request{Tool: "stuck"})
+		waiting := r.start(ctx, driver.Request{Tool: "stuck"})
 		cancel()
 		r.wantReason(<-waiting, errdefs.Cancelled)
 		r.all([]<-chan error{running}) // ten seconds: far beyond the grace
@@ -117,10 +119,10 @@ func TestGraceOfACallThatWaitsInItsWorkerBeginsWithItsSlot(t *testing.T) {
 
 func TestPrefetchingPoolThatIsFullQueuesInOrder(t *testing.T) {
 	var s starts
-	inBubble(t, quick(&s, func(c *host.PoolConfig) { c.Size, c.Prefetch = 1, 1 }), func(r *rig) {
+	inBubble(t, quick(&s, func(c *pool.Config) { c.Size, c.Prefetch = 1, 1 }), func(r *rig) {
 		var calls []<-chan error
 		for _, name := range []string{"a", "b", "c", "d", "e"} {
-			calls = append(calls, r.start(r.Context(), host.Request{Tool: "quick", Payload: []byte(name)}))
+			calls = append(calls, r.start(r.Context(), driver.Request{Tool: "quick", Payload: []byte(name)}))
 		}
 		r.all(calls)
 		if got := strings.Join(s.all(), ""); got != "abcde" {
@@ -132,19 +134,19 @@ func TestPrefetchingPoolThatIsFullQueuesInOrder(t *testing.T) {
 func TestNestedCallThatWaitsForItsHomeIsNotOvertakenThere(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		prefetching(1, 1)(c, l)
-		c.Pools[0].Affinity, l.Slots = host.AffinityStrictQueue, 2
+		c.Pools[0].Affinity, l.Slots = driver.AffinityStrictQueue, 2
 	}
 	inBubble(t, change, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		r.offer("nest", true, func(ctx context.Context, _ []byte) ([]byte, error) {
 			time.Sleep(100 * time.Millisecond)
-			return r.do(ctx, host.Request{Tool: "echo", Session: "s"})
+			return r.do(ctx, driver.Request{Tool: "echo", Session: "s"})
 		})
-		work := r.start(r.Context(), host.Request{Tool: "work"})
+		work := r.start(r.Context(), driver.Request{Tool: "work"})
 		took := timed(func() {
-			ask := r.start(r.Context(), host.Request{Tool: "ask", Payload: []byte("nest")})
+			ask := r.start(r.Context(), driver.Request{Tool: "ask", Payload: []byte("nest")})
 			time.Sleep(200 * time.Millisecond)
-			work = r.start(r.Context(), host.Request{Tool: "work"})
+			work = r.start(r.Context(), driver.Request{Tool: "work"})
 			r.all([]<-chan error{ask})
 		})
 		if took != time.Second {
@@ -156,8 +158,8 @@ func TestNestedCallThatWaitsForItsHomeIsNotOvertakenThere(t *testing.T) {
 
 func TestCallsBehindAStuckOneGiveItNoGrace(t *testing.T) {
 	inBubble(t, prefetching(1, 1), func(r *rig) {
-		c := r.open(host.Request{Tool: "stuck"})
-		behind := r.start(r.Context(), host.Request{Tool: "echo"})
+		c := r.open(driver.Request{Tool: "stuck"})
+		behind := r.start(r.Context(), driver.Request{Tool: "echo"})
 		c.Close()
 		took := timed(func() { r.wantRan(r.wantReason(<-behind, errdefs.WorkerCrashed), true) })
 		if took != 500*time.Millisecond {

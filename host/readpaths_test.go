@@ -60,7 +60,7 @@ func (d *dataLink) pool(start time.Duration) func(*host.Config, *hosttest.Launch
 	return func(c *host.Config, l *hosttest.Launcher) {
 		c.Pools[0].Settings.PerSession, c.Pools[0].Spares = true, 2
 		c.Pools[0].Settings.Sandbox = sandbox.Policy{Read: []string{d.path}}.String()
-		l.OnLaunch = func(_ context.Context, spec host.Spec, _ int) error {
+		l.OnLaunch = func(_ context.Context, spec driver.Spec, _ int) error {
 			target, _ := os.Readlink(d.path) // A missing link counts as version 0.
 			version, _ := strconv.ParseInt(filepath.Base(target), 10, 64)
 			d.bound.Store(spec.Worker, version)
@@ -78,7 +78,7 @@ func (d *dataLink) sharedPool(start time.Duration) func(*host.Config, *hosttest.
 	}
 }
 
-func (d *dataLink) versionOf(worker host.WorkerID) int64 {
+func (d *dataLink) versionOf(worker driver.WorkerID) int64 {
 	found, _ := d.bound.Load(worker)
 	version, _ := found.(int64)
 	return version
@@ -87,7 +87,7 @@ func (d *dataLink) versionOf(worker host.WorkerID) int64 {
 func TestWaitingWorkersAreReplacedWithAReadablePathAndIdleSessionsKeepTheirs(t *testing.T) {
 	d := newDataLink(t)
 	inBubble(t, d.pool(50*time.Millisecond), func(r *rig) {
-		ann := r.ranOn(host.Request{Session: "ann"})
+		ann := r.ranOn(driver.Request{Session: "ann"})
 		time.Sleep(time.Minute)
 		d.switchOn()
 		time.Sleep(time.Minute)
@@ -105,21 +105,21 @@ func TestWaitingWorkersAreReplacedWithAReadablePathAndIdleSessionsKeepTheirs(t *
 			r.Fatal(err)
 		}
 		time.Sleep(time.Minute)
-		r.fails(host.Request{Tool: "echo", Session: "ann"}, errdefs.NoWorkers)
+		r.fails(driver.Request{Tool: "echo", Session: "ann"}, errdefs.NoWorkers)
 		if r.launcher.Launches() != launches {
 			r.Error("workers were replaced for a path that is missing")
 		}
-		if e := r.fails(host.Request{Tool: "echo", Session: "bob"}, errdefs.NoWorkers); !strings.Contains(e.Message, d.path) {
+		if e := r.fails(driver.Request{Tool: "echo", Session: "bob"}, errdefs.NoWorkers); !strings.Contains(e.Message, d.path) {
 			r.Errorf("the missing path isn't named: %s", e.Message)
 		}
 		r.wantReason(r.CheckPool(r.Context(), "ml"), errdefs.NoWorkers)
 		d.switchOn()
-		r.ranOn(host.Request{})
+		r.ranOn(driver.Request{})
 		if err := os.Remove(d.path); err != nil {
 			r.Fatal(err)
 		}
 		time.AfterFunc(time.Second, d.switchOn)
-		if got := d.versionOf(r.ranOn(host.Request{Session: "bob"})); got != 4 {
+		if got := d.versionOf(r.ranOn(driver.Request{Session: "bob"})); got != 4 {
 			r.Errorf("a call that has waited for the path got version %d", got)
 		}
 	})
@@ -135,7 +135,7 @@ func TestNoCallGetsASandboxFromBeforeItCame(t *testing.T) {
 			var ended atomic.Int64
 			call := func(i int, least int64) {
 				defer ended.Add(1)
-				worker := r.ranOn(host.Request{Session: host.SessionID(fmt.Sprint("s", i)), Caller: strconv.Itoa(i % 3)})
+				worker := r.ranOn(driver.Request{Session: driver.SessionID(fmt.Sprint("s", i)), Caller: strconv.Itoa(i % 3)})
 				if got := d.versionOf(worker); got < least {
 					r.Errorf("every %s: call %d got version %d, want at least %d", every, i, got, least)
 				}
@@ -172,7 +172,7 @@ func TestPoolGetsReadyAndRestsWhileAPathIsReplacedAllTheTime(t *testing.T) {
 		if took := r.ready(); took > 3*start {
 			r.Errorf("the pool was ready after %s", took)
 		}
-		if took := timed(func() { r.ranOn(host.Request{}) }); took > 2*start {
+		if took := timed(func() { r.ranOn(driver.Request{}) }); took > 2*start {
 			r.Errorf("a call has waited for %s", took)
 		}
 		switching.Wait()
@@ -248,9 +248,9 @@ func TestCallThatComesDuringAStartGetsNoPassingTarget(t *testing.T) {
 		c.Launcher = &targetsLauncher{Launcher: l, link: d, passing: 2}
 	}
 	inBubble(t, change, func(r *rig) {
-		r.ranOn(host.Request{Session: "first"})
+		r.ranOn(driver.Request{Session: "first"})
 		time.Sleep(time.Second / 2)
-		if got := d.versionOf(r.ranOn(host.Request{})); got != 1 {
+		if got := d.versionOf(r.ranOn(driver.Request{})); got != 1 {
 			r.Errorf("the call got version %d", got)
 		}
 	})
@@ -276,7 +276,7 @@ func TestSharedWorkersFollowAReplacedPathDespiteAFailedStartAndALongCall(t *test
 		d.pool(50*time.Millisecond)(c, l)
 		c.Pools[0].Settings.PerSession, c.Pools[0].Spares = false, 0
 		start := l.OnLaunch
-		l.OnLaunch = func(ctx context.Context, spec host.Spec, n int) error {
+		l.OnLaunch = func(ctx context.Context, spec driver.Spec, n int) error {
 			if n == 4 {
 				return errors.New("the disk was away")
 			}
@@ -285,7 +285,7 @@ func TestSharedWorkersFollowAReplacedPathDespiteAFailedStartAndALongCall(t *test
 	}
 	inBubble(t, change, func(r *rig) {
 		time.Sleep(time.Minute)
-		long := r.open(host.Request{Tool: "stuck"})
+		long := r.open(driver.Request{Tool: "stuck"})
 		defer long.Close()
 		for range 2 {
 			d.switchOn()
@@ -339,12 +339,12 @@ func TestSharedWorkersServeNoCallWhileAPathStaysMissing(t *testing.T) {
 			r.Fatal(err)
 		}
 		time.Sleep(time.Minute)
-		r.fails(host.Request{Tool: "echo"}, errdefs.NoWorkers)
+		r.fails(driver.Request{Tool: "echo"}, errdefs.NoWorkers)
 		if said := r.Status().Pools[0].LastStartError; !strings.Contains(said, d.path) {
 			r.Errorf("status says %q", said)
 		}
 		d.switchOn()
-		if got := d.versionOf(r.ranOn(host.Request{})); got != 2 {
+		if got := d.versionOf(r.ranOn(driver.Request{})); got != 2 {
 			r.Errorf("the call got version %d", got)
 		}
 	})
@@ -363,7 +363,7 @@ func TestSharedWorkersServeNoOldPathWhileNoNewWorkerStarts(t *testing.T) {
 		isBroken.Store(true)
 		d.switchOn()
 		time.Sleep(time.Minute)
-		if _, err := r.do(r.Context(), host.Request{Tool: "echo"}); !strings.Contains(fmt.Sprint(err), "no such module") {
+		if _, err := r.do(r.Context(), driver.Request{Tool: "echo"}); !strings.Contains(fmt.Sprint(err), "no such module") {
 			r.Errorf("the cause isn't named: %v", err)
 		}
 		if r.CheckPool(r.Context(), "ml") == nil {
@@ -371,7 +371,7 @@ func TestSharedWorkersServeNoOldPathWhileNoNewWorkerStarts(t *testing.T) {
 		}
 		isBroken.Store(false)
 		time.Sleep(time.Minute)
-		if got := d.versionOf(r.ranOn(host.Request{})); got != 2 {
+		if got := d.versionOf(r.ranOn(driver.Request{})); got != 2 {
 			r.Errorf("the call got version %d", got)
 		}
 	})

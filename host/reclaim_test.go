@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -20,7 +21,7 @@ func crowded(answer time.Duration) func(*host.Config, *hosttest.Launcher) {
 		l.OnProbe = func(ctx context.Context, _ *hosttest.Worker) (time.Duration, error) {
 			return 0, sleep(ctx, answer)
 		}
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "slow"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "slow"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 			<-ctx.Done()
 			select {
 			case <-time.After(3 * time.Second):
@@ -47,7 +48,7 @@ func (r *rig) reclaimed(tool string, calls int) (took time.Duration, ok bool) {
 	var w *hosttest.Worker
 	var open []*host.Call
 	for range calls {
-		c := r.open(host.Request{Tool: tool})
+		c := r.open(driver.Request{Tool: tool})
 		open, w = append(open, c), r.launcher.Worker(c.Worker())
 	}
 	took = timed(func() {
@@ -65,8 +66,8 @@ func (r *rig) reclaimed(tool string, calls int) (took time.Duration, ok bool) {
 
 func TestCancelledToolOfABusyWorkerHasItsTurnsToStop(t *testing.T) {
 	inBubble(t, crowded(400*time.Millisecond), func(r *rig) {
-		r.start(r.Context(), host.Request{Tool: "busy"})
-		r.start(r.Context(), host.Request{Tool: "busy"})
+		r.start(r.Context(), driver.Request{Tool: "busy"})
+		r.start(r.Context(), driver.Request{Tool: "busy"})
 		if took, ok := r.reclaimed("slow", 5); !ok {
 			r.Errorf("the worker was killed after %s, and its tools would have stopped after 3 s", took)
 		}
@@ -75,7 +76,7 @@ func TestCancelledToolOfABusyWorkerHasItsTurnsToStop(t *testing.T) {
 
 func TestStuckToolOfABusyWorkerIsEndedAfterItsTurns(t *testing.T) {
 	inBubble(t, crowded(100*time.Millisecond), func(r *rig) {
-		other := r.start(r.Context(), host.Request{Tool: "busy"})
+		other := r.start(r.Context(), driver.Request{Tool: "busy"})
 		took, _ := r.reclaimed("stuck", 3)
 		if want := 250*time.Millisecond + 30*100*time.Millisecond + 2*time.Second; took != want {
 			r.Errorf("killed after %s, want %s: thirty answers, and the neighbour's grace", took, want)
@@ -107,7 +108,7 @@ func TestResultsOfOtherCallsAreASignOfLife(t *testing.T) {
 		go func() {
 			defer close(ended)
 			for ctx.Err() == nil {
-				_, _ = r.do(ctx, host.Request{Tool: "short"})
+				_, _ = r.do(ctx, driver.Request{Tool: "short"})
 			}
 		}()
 		if took, ok := r.reclaimed("slow", 1); !ok {
@@ -142,7 +143,7 @@ func TestGraceBeginsAnewWhileTheProcessIsStopped(t *testing.T) {
 		crowded(0)(c, l)
 		l.OnProbe = func(context.Context, *hosttest.Worker) (time.Duration, error) {
 			if paused.Load() {
-				return 0, host.ErrPaused
+				return 0, driver.ErrPaused
 			}
 			return 0, nil
 		}
@@ -160,7 +161,7 @@ func TestGraceBeginsAnewWhileTheProcessIsStopped(t *testing.T) {
 func surgical(run func(context.Context, *hosttest.Call) ([]byte, error)) func(*host.Config, *hosttest.Launcher) {
 	return func(c *host.Config, l *hosttest.Launcher) {
 		c.Pools[0].Size = 1
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "surgery", Cancel: "kill"}, Run: run})
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "surgery", Cancel: "kill"}, Run: run})
 	}
 }
 
@@ -186,7 +187,7 @@ func TestHookBeforeAToolThatAsksToBeKilledMayStop(t *testing.T) {
 		r.ready()
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
 		defer cancel()
-		_, err := r.do(ctx, host.Request{Tool: "surgery", Session: "s"})
+		_, err := r.do(ctx, driver.Request{Tool: "surgery", Session: "s"})
 		r.wantReason(err, errdefs.Deadline)
 		time.Sleep(time.Minute)
 		if n := r.launcher.Launches(); n != 1 {
@@ -198,14 +199,14 @@ func TestHookBeforeAToolThatAsksToBeKilledMayStop(t *testing.T) {
 // lagging launches workers whose runs are done a little later than they give their result.
 type lagging struct{ *hosttest.Launcher }
 
-func (l lagging) Launch(ctx context.Context, spec host.Spec, serve host.ToolServer) (host.Worker, error) {
+func (l lagging) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
 	w, err := l.Launcher.Launch(ctx, spec, serve)
 	return laggingWorker{w}, err
 }
 
-type laggingWorker struct{ host.Worker }
+type laggingWorker struct{ driver.Worker }
 
-func (w laggingWorker) Start(ctx context.Context, inv host.Invocation) (host.Running, error) {
+func (w laggingWorker) Start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
 	run, err := w.Worker.Start(ctx, inv)
 	if err != nil {
 		return nil, err
@@ -220,7 +221,7 @@ func (w laggingWorker) Start(ctx context.Context, inv host.Invocation) (host.Run
 }
 
 type laggingRun struct {
-	host.Running
+	driver.Running
 
 	done chan struct{}
 }
@@ -232,8 +233,8 @@ func TestWorkerOutlivesAToolThatAsksToBeKilledAndSucceeds(t *testing.T) {
 		surgical(takes(time.Second))(c, l)
 		c.Launcher = lagging{l}
 	}, func(r *rig) {
-		r.must(host.Request{Tool: "surgery"})
-		r.must(host.Request{Tool: "surgery"})
+		r.must(driver.Request{Tool: "surgery"})
+		r.must(driver.Request{Tool: "surgery"})
 		if n := r.launcher.Launches(); n != 1 {
 			r.Errorf("%d launches", n)
 		}

@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 )
 
 // failing is a registry that refuses, or never answers, whatever concerns processes.
 type failing struct {
-	*host.MemoryRegistry
+	*driver.MemoryRegistry
 
 	mu     sync.Mutex // guards all below
 	refuse error
@@ -22,7 +23,7 @@ type failing struct {
 	asked  int
 }
 
-func newFailing() *failing { return &failing{MemoryRegistry: host.NewMemoryRegistry(0)} }
+func newFailing() *failing { return &failing{MemoryRegistry: driver.NewMemoryRegistry(0)} }
 
 func (f *failing) set(refuse error, hang bool) {
 	f.mu.Lock()
@@ -48,14 +49,14 @@ func (f *failing) questions() int {
 	return f.asked
 }
 
-func (f *failing) ClaimProcess(ctx context.Context, p host.ProcessRecord) (host.ProcessRecord, error) {
+func (f *failing) ClaimProcess(ctx context.Context, p driver.ProcessRecord) (driver.ProcessRecord, error) {
 	if err := f.ask(ctx); err != nil {
-		return host.ProcessRecord{}, err
+		return driver.ProcessRecord{}, err
 	}
 	return f.MemoryRegistry.ClaimProcess(ctx, p)
 }
 
-func (f *failing) ReleaseProcess(ctx context.Context, worker host.WorkerID) error {
+func (f *failing) ReleaseProcess(ctx context.Context, worker driver.WorkerID) error {
 	if err := f.ask(ctx); err != nil {
 		return err
 	}
@@ -65,20 +66,20 @@ func (f *failing) ReleaseProcess(ctx context.Context, worker host.WorkerID) erro
 func recorded(f *failing) func(*host.Config, *hosttest.Launcher) {
 	return func(c *host.Config, _ *hosttest.Launcher) {
 		c.Registry = f
-		c.Machine = host.MachineID{Machine: "m", Boot: "b", PIDNamespace: "p"}
+		c.Machine = driver.MachineID{Machine: "m", Boot: "b", PIDNamespace: "p"}
 	}
 }
 
 // pids are those of the recorded processes.
-func (f *failing) pids(t *testing.T) map[host.WorkerID]int {
+func (f *failing) pids(t *testing.T) map[driver.WorkerID]int {
 	t.Helper()
 	list, err := f.Processes(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	pids := map[host.WorkerID]int{}
+	pids := map[driver.WorkerID]int{}
 	for _, p := range list {
-		if p.Node != "n1" || p.Pool != "ml" || p.Machine != (host.MachineID{Machine: "m", Boot: "b", PIDNamespace: "p"}) {
+		if p.Node != "n1" || p.Pool != "ml" || p.Machine != (driver.MachineID{Machine: "m", Boot: "b", PIDNamespace: "p"}) {
 			t.Errorf("record %+v", p)
 		}
 		pids[p.Worker] = p.Process.PID
@@ -133,7 +134,7 @@ func TestRegistryThatHangsHoldsUpNoWorkerAndNoCall(t *testing.T) {
 	f := newFailing()
 	f.set(nil, true)
 	inBubble(t, recorded(f), func(r *rig) {
-		if took := timed(func() { r.must(host.Request{Tool: "echo"}) }); took != 0 {
+		if took := timed(func() { r.must(driver.Request{Tool: "echo"}) }); took != 0 {
 			r.Errorf("a call took %s", took)
 		}
 		synctest.Wait()
@@ -154,16 +155,16 @@ func TestRegistryThatHangsHoldsUpNoWorkerAndNoCall(t *testing.T) {
 }
 
 func TestRegistryWithoutProcessesIsNotAsked(t *testing.T) {
-	var plain struct{ host.Registry }
-	plain.Registry = host.NewMemoryRegistry(0)
+	var plain struct{ driver.Registry }
+	plain.Registry = driver.NewMemoryRegistry(0)
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Registry = plain }, func(r *rig) {
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 	})
 }
 
 func TestRecordsOfAnEarlierHostAreTakenBackAndNobodyElses(t *testing.T) {
-	r := host.NewMemoryRegistry(0)
-	for _, p := range []host.ProcessRecord{{Worker: "gone", Node: "n1"}, {Worker: "theirs", Node: "n2"}} {
+	r := driver.NewMemoryRegistry(0)
+	for _, p := range []driver.ProcessRecord{{Worker: "gone", Node: "n1"}, {Worker: "theirs", Node: "n2"}} {
 		if _, err := r.ClaimProcess(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}
@@ -184,11 +185,11 @@ func TestRecordsOfAnEarlierHostAreTakenBackAndNobodyElses(t *testing.T) {
 
 func TestOnlyKnownMachinesAreTheSame(t *testing.T) {
 	t.Parallel()
-	here := host.MachineID{Machine: "m", Boot: "b", PIDNamespace: "p"}
+	here := driver.MachineID{Machine: "m", Boot: "b", PIDNamespace: "p"}
 	if !here.Same(here) {
 		t.Error("a machine isn't itself")
 	}
-	for _, other := range []host.MachineID{
+	for _, other := range []driver.MachineID{
 		{},
 		{Machine: "m", Boot: "b"},
 		{Machine: "m", PIDNamespace: "p"},

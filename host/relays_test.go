@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
@@ -28,7 +29,7 @@ func TestCallOfARelayIsInNoListFigureOrTrace(t *testing.T) {
 			r.offer(name, exposed, func(context.Context, []byte) ([]byte, error) {
 				return nil, errdefs.New(errdefs.Cancelled, "another node has answered")
 			})
-			r.fails(host.Request{Tool: name}, errdefs.Cancelled)
+			r.fails(driver.Request{Tool: name}, errdefs.Cancelled)
 		}
 		for _, span := range tracer.Take() {
 			seen = append(seen, "span "+span.Name)

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -24,10 +26,10 @@ func TestReloadReplacesEveryWorkerAndFailsNoCall(t *testing.T) {
 		r.ready()
 		before := r.launcher.Workers()
 		stop := r.storm(12, "work")
-		var steps []host.ReloadProgress
+		var steps []pool.ReloadProgress
 		over := make(chan error, 1)
 		go func() {
-			over <- r.Reload(r.Context(), "ml", host.ReloadOptions{Progress: func(p host.ReloadProgress) { steps = append(steps, p) }})
+			over <- r.Reload(r.Context(), "ml", host.ReloadOptions{Progress: func(p pool.ReloadProgress) { steps = append(steps, p) }})
 		}()
 		least := r.leastReady(30 * time.Second)
 		if err := <-over; err != nil {
@@ -51,7 +53,7 @@ func TestReloadReplacesEveryWorkerAndFailsNoCall(t *testing.T) {
 		if last := steps[len(steps)-1]; len(steps) != 9 || last.Replaced != 8 || last.Total != 8 || last.Worker == "" {
 			r.Errorf("progress %+v", steps)
 		}
-		if !r.hasEvent(host.EventPoolReloaded) {
+		if !r.hasEvent(pool.EventPoolReloaded) {
 			r.Error("no event tells of it")
 		}
 	})
@@ -75,7 +77,7 @@ func TestReloadThatCannotStartKeepsTheOldWorkers(t *testing.T) {
 	var broken atomic.Bool
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		eight(c, l)
-		l.OnLaunch = func(context.Context, host.Spec, int) error {
+		l.OnLaunch = func(context.Context, driver.Spec, int) error {
 			if broken.Load() {
 				return errdefs.New(errdefs.StartFailed, "SyntaxError: invalid syntax")
 			}
@@ -94,8 +96,8 @@ func TestReloadThatCannotStartKeepsTheOldWorkers(t *testing.T) {
 		if n := r.launcher.Launches(); n > 8+2 {
 			r.Errorf("%d launches: it went on trying", n)
 		}
-		r.must(host.Request{Tool: "echo"})
-		if s := r.settled(); !r.hasEvent(host.EventReloadFailed) || s.LastStartError == "" || s.Size != 8 {
+		r.must(driver.Request{Tool: "echo"})
+		if s := r.settled(); !r.hasEvent(pool.EventReloadFailed) || s.LastStartError == "" || s.Size != 8 {
 			r.Errorf("status %+v", s)
 		}
 		broken.Store(false)
@@ -124,7 +126,7 @@ func TestReloadEndsWithItsContext(t *testing.T) {
 func TestSessionMovesWhenItsHomeIsReloaded(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); err != nil {
 			r.Fatal(err)
 		}
@@ -137,13 +139,13 @@ func TestSessionMovesWhenItsHomeIsReloaded(t *testing.T) {
 func TestCallsThatWaitForADrainingWorkerAloneAreStillServed(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		one(c, l)
-		c.Pools[0].Affinity = host.AffinityStrictQueue
+		c.Pools[0].Affinity = driver.AffinityStrictQueue
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
 		var all []<-chan error
 		for range 3 { // in turn, each waiting for the home alone
-			all = append(all, r.start(r.Context(), host.Request{Tool: "work", Session: "s", Concurrent: true}))
+			all = append(all, r.start(r.Context(), driver.Request{Tool: "work", Session: "s", Concurrent: true}))
 		}
 		if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); err != nil {
 			r.Error(err)
@@ -153,7 +155,7 @@ func TestCallsThatWaitForADrainingWorkerAloneAreStillServed(t *testing.T) {
 				r.Error(err)
 			}
 		}
-		r.fails(host.Request{Tool: "echo", Session: "s"}, errdefs.SessionWorkerUnavailable)
+		r.fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.SessionWorkerUnavailable)
 	})
 }
 
@@ -161,15 +163,15 @@ func TestWorkerThatDiesWhileItDrainsLosesNothingButItsCall(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
 		r.ready()
 		old := r.launcher.Workers()[0]
-		running := r.start(r.Context(), host.Request{Tool: "busy"})
+		running := r.start(r.Context(), driver.Request{Tool: "busy"})
 		over := make(chan error, 1)
 		go func() { over <- r.Reload(r.Context(), "ml", host.ReloadOptions{}) }()
 		synctest.Wait()
-		states := map[host.WorkerState]int{}
+		states := map[pool.WorkerState]int{}
 		for _, w := range r.Workers("") {
 			states[w.State]++
 		}
-		if states[host.WorkerDraining] != 1 || states[host.WorkerReady] != 1 {
+		if states[pool.WorkerDraining] != 1 || states[pool.WorkerReady] != 1 {
 			r.Fatalf("workers are %v", states)
 		}
 		old.Crash()
@@ -177,7 +179,7 @@ func TestWorkerThatDiesWhileItDrainsLosesNothingButItsCall(t *testing.T) {
 		if err := <-over; err != nil {
 			r.Errorf("reload: %v", err)
 		}
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 		if s := r.settled(); s.Ready != 1 || s.Busy != 0 || len(r.Workers("")) != 1 {
 			r.Errorf("status %+v", s)
 		}
@@ -188,7 +190,7 @@ func TestDrainedWorkerIsReplacedFirst(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) { l.OnLaunch = launchTakes(time.Second) }
 	inBubble(t, change, func(r *rig) {
 		r.ready()
-		running := r.start(r.Context(), host.Request{Tool: "busy"})
+		running := r.start(r.Context(), driver.Request{Tool: "busy"})
 		id := r.Workers("")[0].ID
 		if r.Workers("")[0].Busy == 0 {
 			id = r.Workers("")[1].ID
@@ -212,13 +214,13 @@ func TestDrainedWorkerIsReplacedFirst(t *testing.T) {
 func TestKilledWorkerIsReplaced(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
 		r.ready()
-		running := r.start(r.Context(), host.Request{Tool: "busy"})
+		running := r.start(r.Context(), driver.Request{Tool: "busy"})
 		id := r.Workers("")[0].ID
 		if err := r.KillWorker(r.Context(), id); err != nil {
 			r.Fatal(err)
 		}
 		r.wantReason(<-running, errdefs.WorkerCrashed)
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 		r.wantReason(r.KillWorker(r.Context(), id), errdefs.WorkerNotFound)
 	})
 }
@@ -229,13 +231,13 @@ func TestPoolIsResizedWhileCallsRunAndWait(t *testing.T) {
 		r.ready()
 		var all []<-chan error
 		for range 12 {
-			all = append(all, r.start(r.Context(), host.Request{Tool: "busy"}))
+			all = append(all, r.start(r.Context(), driver.Request{Tool: "busy"}))
 		}
 		p := r.config()
 		p.QueueTimeout = time.Minute
 		for _, n := range []int{1, 6, 3} {
 			p.Size = n
-			changes, err := r.Reconfigure(r.Context(), []host.PoolConfig{p})
+			changes, err := r.Reconfigure(r.Context(), []pool.Config{p})
 			if err != nil || len(changes) != 1 || changes[0].Reload || !slices.Equal(changes[0].Changed, []string{"Size"}) {
 				r.Fatalf("to %d: %+v, %v", n, changes, err)
 			}
@@ -260,7 +262,7 @@ func TestKnobsOfSessionMemoryReplaceNoWorker(t *testing.T) {
 		before := r.launcher.Live()
 		p := r.config()
 		p.Memory.Sync, p.Memory.Interval, p.Memory.SleepAfter, p.Memory.Limit = true, time.Second, -1, 1<<20
-		changes, err := r.Reconfigure(r.Context(), []host.PoolConfig{p})
+		changes, err := r.Reconfigure(r.Context(), []pool.Config{p})
 		if err != nil || len(changes) != 1 || changes[0].Reload || !slices.Equal(changes[0].Changed, []string{"Memory"}) {
 			r.Fatalf("%+v, %v", changes, err)
 		}
@@ -273,7 +275,7 @@ func TestKnobsOfSessionMemoryReplaceNoWorker(t *testing.T) {
 
 func TestNewCommandIsRolledOutAndOneThatFailsIsPutBack(t *testing.T) {
 	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnLaunch = func(_ context.Context, s host.Spec, _ int) error {
+		l.OnLaunch = func(_ context.Context, s driver.Spec, _ int) error {
 			if s.Command.Path == "bad" {
 				return errdefs.New(errdefs.StartFailed, "no such file")
 			}
@@ -284,12 +286,12 @@ func TestNewCommandIsRolledOutAndOneThatFailsIsPutBack(t *testing.T) {
 		r.ready()
 		p := r.config()
 		p.Command.Path, p.QueueSize = "good", 7
-		changes, err := r.Reconfigure(r.Context(), []host.PoolConfig{p})
+		changes, err := r.Reconfigure(r.Context(), []pool.Config{p})
 		if err != nil || len(changes) != 1 || !changes[0].Reload || changes[0].Err != nil {
 			r.Fatalf("%+v, %v", changes, err)
 		}
 		p.Command.Path = "bad"
-		changes, err = r.Reconfigure(r.Context(), []host.PoolConfig{p})
+		changes, err = r.Reconfigure(r.Context(), []pool.Config{p})
 		if err != nil || len(changes) != 1 {
 			r.Fatalf("%+v, %v", changes, err)
 		}
@@ -312,14 +314,14 @@ func TestInvalidConfigurationChangesNothing(t *testing.T) {
 		r.ready()
 		good, bad := r.config(), r.config()
 		good.Size, bad.Name, bad.Size = 5, "other", -1
-		_, err := r.Reconfigure(r.Context(), []host.PoolConfig{good, bad})
+		_, err := r.Reconfigure(r.Context(), []pool.Config{good, bad})
 		r.wantReason(err, errdefs.InvalidConfig)
 		if n := r.settled().Size; n != 2 {
 			r.Errorf("size %d, want 2", n)
 		}
 		other := r.config()
 		other.Name = "other"
-		changes, err := r.Reconfigure(r.Context(), []host.PoolConfig{other})
+		changes, err := r.Reconfigure(r.Context(), []pool.Config{other})
 		if err != nil || len(changes) != 2 || len(changes[0].Refused) != 1 || len(changes[1].Refused) != 1 {
 			r.Errorf("%+v, %v", changes, err)
 		}
@@ -330,7 +332,7 @@ func TestWorkersThatDrainAreBounded(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
 		r.ready()
 		drain := func() <-chan error {
-			running := r.open(host.Request{Tool: "busy"})
+			running := r.open(driver.Request{Tool: "busy"})
 			over := make(chan error, 1)
 			go func() { over <- r.DrainWorker(r.Context(), running.Worker()) }()
 			return over
@@ -354,13 +356,13 @@ func TestNewCommandWhoseRolloutWasCutShortIsRolledOutByTheNextAttempt(t *testing
 		p.Size, p.Command.Path = 8, "new"
 		ctx, cancel := context.WithTimeout(r.Context(), 1500*time.Millisecond)
 		defer cancel()
-		changes, err := r.Reconfigure(ctx, []host.PoolConfig{p})
+		changes, err := r.Reconfigure(ctx, []pool.Config{p})
 		if err != nil || len(changes) != 1 {
 			r.Fatalf("%+v, %v", changes, err)
 		}
 		r.wantReason(changes[0].Err, errdefs.Deadline)
 		time.Sleep(time.Minute)
-		if changes, err = r.Reconfigure(r.Context(), []host.PoolConfig{p}); err != nil || len(changes) != 1 || changes[0].Err != nil {
+		if changes, err = r.Reconfigure(r.Context(), []pool.Config{p}); err != nil || len(changes) != 1 || changes[0].Err != nil {
 			r.Fatalf("%+v, %v", changes, err)
 		}
 		for _, w := range r.launcher.Live() {

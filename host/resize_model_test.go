@@ -9,7 +9,10 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/breaker"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -48,13 +51,13 @@ func newChanges(t *testing.T, rt *rapid.T) *changes {
 	return c
 }
 
-func (c *changes) config() host.PoolConfig {
-	p := host.PoolConfig{
-		Name: "ml", Command: host.Command{Path: "fake"}, Size: c.size,
-		QueueTimeout: time.Hour, Recycle: host.Recycle{MaxCalls: c.recycle}, Breaker: host.Breaker{Threshold: -1},
+func (c *changes) config() pool.Config {
+	p := pool.Config{
+		Name: "ml", Command: driver.Command{Path: "fake"}, Size: c.size,
+		QueueTimeout: time.Hour, Recycle: pool.Recycle{MaxCalls: c.recycle}, Breaker: breaker.Config{Threshold: -1},
 	}
 	if c.scaled {
-		p.Scale = host.Scale{Max: c.size, IdleAfter: 2 * time.Second}
+		p.Scale = pool.Scale{Max: c.size, IdleAfter: 2 * time.Second}
 	}
 	return p
 }
@@ -79,7 +82,7 @@ func (c *changes) run() {
 func (c *changes) call(t *rapid.T) {
 	tool := rapid.SampledFrom([]string{"echo", "work", "busy"}).Draw(t, "tool")
 	ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
-	done := c.rig.start(ctx, host.Request{Tool: tool})
+	done := c.rig.start(ctx, driver.Request{Tool: tool})
 	out := make(chan error, 1)
 	go func() { defer cancel(); out <- <-done }()
 	c.answers = append(c.answers, out)
@@ -93,7 +96,7 @@ func (c *changes) order(f func(context.Context) error) {
 
 func (c *changes) resize(t *rapid.T) {
 	c.size = rapid.IntRange(1, 6).Draw(t, "size")
-	if _, err := c.rig.Reconfigure(context.Background(), []host.PoolConfig{c.config()}); err != nil {
+	if _, err := c.rig.Reconfigure(context.Background(), []pool.Config{c.config()}); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -9,7 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -32,16 +34,16 @@ func (r *rig) restart(s *spy, change func(*host.Config, *hosttest.Launcher)) *ri
 }
 
 // inSession runs a call in a session and says where it ran.
-func (r *rig) inSession(id host.SessionID) *host.Call {
+func (r *rig) inSession(id driver.SessionID) *host.Call {
 	r.Helper()
-	c := r.open(host.Request{Tool: "echo", Session: id, MustExist: true})
+	c := r.open(driver.Request{Tool: "echo", Session: id, MustExist: true})
 	if _, err := c.Recv(r.Context()); err != nil {
 		r.Fatal(err)
 	}
 	return c
 }
 
-func (r *rig) sessionsOf() []host.Session {
+func (r *rig) sessionsOf() []driver.Session {
 	r.Helper()
 	all, err := r.Sessions(r.Context())
 	if err != nil {
@@ -59,8 +61,8 @@ func (r *rig) ready() time.Duration {
 	})
 }
 
-func slowly(d time.Duration) func(context.Context, host.Spec) error {
-	return func(ctx context.Context, _ host.Spec) error {
+func slowly(d time.Duration) func(context.Context, driver.Spec) error {
+	return func(ctx context.Context, _ driver.Spec) error {
 		select {
 		case <-time.After(d):
 			return nil
@@ -74,8 +76,8 @@ func TestSessionsKeepHomeAndEpochOverARestart(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
 		r.ready()
-		for _, id := range []host.SessionID{"a", "b", "c"} {
-			r.must(host.Request{Tool: "echo", Session: id})
+		for _, id := range []driver.SessionID{"a", "b", "c"} {
+			r.must(driver.Request{Tool: "echo", Session: id})
 		}
 		before := r.sessionsOf()
 		next := r.restart(s, nil)
@@ -108,11 +110,11 @@ func TestSurvivorsAreSeatedBeforeAnyCall(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		next := r.restart(s, func(_ *host.Config, l *hosttest.Launcher) { l.OnReattach = slowly(3 * time.Second) })
 		<-next.Seated()
 		for _, w := range next.Workers("") {
-			if w.State != host.WorkerStarting {
+			if w.State != pool.WorkerStarting {
 				r.Errorf("worker %s is %s, want starting", w.ID, w.State)
 			}
 		}
@@ -128,8 +130,8 @@ func TestTimeToLiveBeginsAnewAfterARestart(t *testing.T) {
 	brief := func(c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = time.Minute }
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { withRegistry(s)(c, l); brief(c, l) }, func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "echo", Session: "used"})
-		r.must(host.Request{Tool: "echo", Session: "unused"})
+		r.must(driver.Request{Tool: "echo", Session: "used"})
+		r.must(driver.Request{Tool: "echo", Session: "unused"})
 		<-time.After(50 * time.Second)
 		next := r.restart(s, brief)
 		<-time.After(50 * time.Second)
@@ -137,7 +139,7 @@ func TestTimeToLiveBeginsAnewAfterARestart(t *testing.T) {
 		<-time.After(40 * time.Second) // 90 s after the restart, 140 after its last use
 		synctest.Wait()
 		next.wantAsked(s, map[string]int{"close": 1})
-		next.fails(host.Request{Tool: "echo", Session: "unused", MustExist: true}, errdefs.SessionExpired)
+		next.fails(driver.Request{Tool: "echo", Session: "unused", MustExist: true}, errdefs.SessionExpired)
 		next.inSession("used")
 	})
 }
@@ -148,10 +150,10 @@ func TestSurvivorThatCannotGoOnIsReplacedAtOnce(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		before := r.sessionsOf()[0]
 		next := r.restart(s, func(_ *host.Config, l *hosttest.Launcher) {
-			l.OnReattach = func(_ context.Context, spec host.Spec) error {
+			l.OnReattach = func(_ context.Context, spec driver.Spec) error {
 				if spec.Worker == before.Home {
 					return errdefs.New(errdefs.StartFailed, "it doesn't answer")
 				}
@@ -180,21 +182,21 @@ func TestSurvivorThatCannotGoOnIsReplacedAtOnce(t *testing.T) {
 func TestSurvivorsWithoutASeatAreForsaken(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		change   func(*host.PoolConfig)
+		change   func(*pool.Config)
 		forsaken int
 		launched int
 		sessions int
 	}{
-		"smaller pool": {func(p *host.PoolConfig) { p.Size = 1 }, 2, 0, 1},
-		"unknown pool": {func(p *host.PoolConfig) { p.Name = "other" }, 3, 3, 0},
-		"larger pool":  {func(p *host.PoolConfig) { p.Size = 5 }, 0, 2, 1},
+		"smaller pool": {func(p *pool.Config) { p.Size = 1 }, 2, 0, 1},
+		"unknown pool": {func(p *pool.Config) { p.Name = "other" }, 3, 3, 0},
+		"larger pool":  {func(p *pool.Config) { p.Size = 5 }, 0, 2, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSpy()
 			three := func(cfg *host.Config, l *hosttest.Launcher) { withRegistry(s)(cfg, l); cfg.Pools[0].Size = 3 }
 			inBubble(t, three, func(r *rig) {
 				r.ready()
-				r.must(host.Request{Tool: "echo", Session: "s"})
+				r.must(driver.Request{Tool: "echo", Session: "s"})
 				next := r.restart(s, func(cfg *host.Config, _ *hosttest.Launcher) {
 					cfg.Pools[0].Size = 3
 					c.change(&cfg.Pools[0])
@@ -223,13 +225,13 @@ func TestReadyWaitsForSurvivorsAndForThoseInTheirPlace(t *testing.T) {
 		r.ready()
 		next := r.restart(s, func(_ *host.Config, l *hosttest.Launcher) {
 			lost := l.Survivors()[0].Worker
-			l.OnReattach = func(ctx context.Context, spec host.Spec) error {
+			l.OnReattach = func(ctx context.Context, spec driver.Spec) error {
 				if err := slowly(2*time.Second)(ctx, spec); err != nil || spec.Worker != lost {
 					return err
 				}
 				return errdefs.New(errdefs.StartFailed, "it doesn't answer")
 			}
-			l.OnLaunch = func(ctx context.Context, spec host.Spec, _ int) error { return slowly(3*time.Second)(ctx, spec) }
+			l.OnLaunch = func(ctx context.Context, spec driver.Spec, _ int) error { return slowly(3*time.Second)(ctx, spec) }
 		})
 		if took := next.ready(); took != 5*time.Second {
 			r.Errorf("ready after %s, want 2s of reattaching and 3s of a launch", took)
@@ -241,15 +243,15 @@ func TestLeaveLetsCallsFinishAndThenCutsThemShort(t *testing.T) {
 	brief := func(c *host.Config, _ *hosttest.Launcher) { c.LeaveWait = 2 * time.Second }
 	inBubble(t, brief, func(r *rig) {
 		r.ready()
-		work := r.start(r.Context(), host.Request{Tool: "work"})
-		busy := r.start(r.Context(), host.Request{Tool: "busy"})
+		work := r.start(r.Context(), driver.Request{Tool: "work"})
+		busy := r.start(r.Context(), driver.Request{Tool: "busy"})
 		r.Leave()
 		var late <-chan error
 		took := timed(func() {
 			ended := make(chan error, 1)
 			go func() { ended <- r.stop() }()
 			synctest.Wait()
-			late = r.start(r.Context(), host.Request{Tool: "echo"})
+			late = r.start(r.Context(), driver.Request{Tool: "echo"})
 			if err := <-ended; err != nil {
 				r.Errorf("Run: %v", err)
 			}
@@ -277,7 +279,7 @@ func TestLeaveLetsCallsFinishAndThenCutsThemShort(t *testing.T) {
 // TestLeaveGivesUpWorkersThatAreStarting: nobody could go on with them.
 func TestLeaveGivesUpWorkersThatAreStarting(t *testing.T) {
 	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnLaunch = func(ctx context.Context, spec host.Spec, n int) error {
+		l.OnLaunch = func(ctx context.Context, spec driver.Spec, n int) error {
 			if n == 1 {
 				return nil
 			}
@@ -297,9 +299,9 @@ func TestLeaveGivesUpWorkersThatAreStarting(t *testing.T) {
 }
 
 // unreadable is a registry that can't be read.
-type unreadable struct{ *host.MemoryRegistry }
+type unreadable struct{ *driver.MemoryRegistry }
 
-func (unreadable) Sessions(context.Context) ([]host.Session, error) {
+func (unreadable) Sessions(context.Context) ([]driver.Session, error) {
 	return nil, errdefs.New(errdefs.Internal, "the log is torn")
 }
 
@@ -314,7 +316,7 @@ func TestHostThatCannotReadTheRegistryEndsAndKeepsSurvivors(t *testing.T) {
 		if err := next.Ready(r.Context()); err == nil {
 			r.Error("Ready gives nothing to worry about")
 		}
-		next.wantRan(next.fails(host.Request{Tool: "echo"}, errdefs.Draining), false)
+		next.wantRan(next.fails(driver.Request{Tool: "echo"}, errdefs.Draining), false)
 		select {
 		case <-next.Seated():
 			r.Error("Seated is closed, and nothing is in its place")
@@ -341,7 +343,7 @@ func (r *rig) restartAfter(s *spy, last *hosttest.Launcher) *rig {
 
 func TestFullDiskIsNoFaultOfTheAdapter(t *testing.T) {
 	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnLaunch = func(context.Context, host.Spec, int) error {
+		l.OnLaunch = func(context.Context, driver.Spec, int) error {
 			e := errdefs.New(errdefs.DiskFull, "no room for a record")
 			e.Hint = "make room"
 			return e
@@ -359,7 +361,7 @@ func TestLeaveEndsAWorkerWhoseCallDoesNotStop(t *testing.T) {
 	brief := func(c *host.Config, _ *hosttest.Launcher) { c.LeaveWait = 2 * time.Second }
 	inBubble(t, brief, func(r *rig) {
 		r.ready()
-		stuck := r.open(host.Request{Tool: "stuck"})
+		stuck := r.open(driver.Request{Tool: "stuck"})
 		r.Leave()
 		if err := r.stop(); err != nil {
 			r.Error(err)

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // events gives the pool's events of a kind.
-func (r *rig) events(kind host.EventKind) (list []host.Event) {
+func (r *rig) events(kind pool.EventKind) (list []pool.Event) {
 	for _, e := range r.settled().Events {
 		if e.Kind == kind {
 			list = append(list, e)
@@ -24,7 +26,7 @@ func (r *rig) events(kind host.EventKind) (list []host.Event) {
 }
 
 // wantEvents checks how many events of a kind there were.
-func (r *rig) wantEvents(kind host.EventKind, want int) {
+func (r *rig) wantEvents(kind pool.EventKind, want int) {
 	r.Helper()
 	if got := r.events(kind); len(got) != want {
 		r.Errorf("%d events %s, want %d: %+v", len(got), kind, want, got)
@@ -35,7 +37,7 @@ func (r *rig) wantEvents(kind host.EventKind, want int) {
 func refusing(n int) func(*host.Config, *hosttest.Launcher) {
 	return func(c *host.Config, l *hosttest.Launcher) {
 		c.Pools[0].Size = 8
-		l.OnStart = func(*hosttest.Worker, host.Invocation) error {
+		l.OnStart = func(*hosttest.Worker, driver.Invocation) error {
 			if n--; n >= 0 {
 				return errdefs.New(errdefs.WorkerCrashed, "its lane is gone")
 			}
@@ -47,26 +49,26 @@ func refusing(n int) func(*host.Config, *hosttest.Launcher) {
 func TestCallThatNoWorkerGotIsOfferedAsOftenAsAttemptsSay(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		refusing(100)(c, l)
-		c.Pools[0].Retry = host.Retry{Attempts: 5, Backoff: 100 * time.Millisecond, MaxDelay: 250 * time.Millisecond, Jitter: -1}
+		c.Pools[0].Retry = pool.Retry{Attempts: 5, Backoff: 100 * time.Millisecond, MaxDelay: 250 * time.Millisecond, Jitter: -1}
 		c.Pools[0].Breaker.Threshold = -1
 	}
 	inBubble(t, change, func(r *rig) {
 		r.settled()
-		took := timed(func() { r.wantRan(r.fails(host.Request{Tool: "echo"}, errdefs.WorkerCrashed), false) })
+		took := timed(func() { r.wantRan(r.fails(driver.Request{Tool: "echo"}, errdefs.WorkerCrashed), false) })
 		if want := 550 * time.Millisecond; took != want { // at once, then 100, 200, 250
 			r.Errorf("gave up after %s, want %s", took, want)
 		}
-		r.wantEvents(host.EventCallRetried, 4)
+		r.wantEvents(pool.EventCallRetried, 4)
 	})
 }
 
 func TestFirstDeadWorkerCostsNoPause(t *testing.T) {
 	inBubble(t, refusing(1), func(r *rig) {
 		r.settled()
-		if took := timed(func() { r.must(host.Request{Tool: "echo"}) }); took != 0 {
+		if took := timed(func() { r.must(driver.Request{Tool: "echo"}) }); took != 0 {
 			r.Errorf("took %s", took)
 		}
-		if e := r.events(host.EventCallRetried); len(e) != 1 || e[0].Reason != errdefs.WorkerCrashed || !strings.Contains(e[0].Detail, "echo") {
+		if e := r.events(pool.EventCallRetried); len(e) != 1 || e[0].Reason != errdefs.WorkerCrashed || !strings.Contains(e[0].Detail, "echo") {
 			r.Errorf("events %+v", e)
 		}
 	})
@@ -75,14 +77,14 @@ func TestFirstDeadWorkerCostsNoPause(t *testing.T) {
 func TestPauseThatWouldOutlastTheDeadlineIsNotBegun(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		refusing(100)(c, l)
-		c.Pools[0].Retry = host.Retry{Backoff: time.Second, Jitter: -1}
+		c.Pools[0].Retry = pool.Retry{Backoff: time.Second, Jitter: -1}
 	}
 	inBubble(t, change, func(r *rig) {
 		r.settled()
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
 		defer cancel()
 		took := timed(func() {
-			_, err := r.do(ctx, host.Request{Tool: "echo"})
+			_, err := r.do(ctx, driver.Request{Tool: "echo"})
 			r.wantReason(err, errdefs.WorkerCrashed)
 		})
 		if took != 0 {
@@ -94,7 +96,7 @@ func TestPauseThatWouldOutlastTheDeadlineIsNotBegun(t *testing.T) {
 // flaky is a tool whose first runs crash their workers.
 func flaky(crashes int) func(*host.Config, *hosttest.Launcher) {
 	return func(_ *host.Config, l *hosttest.Launcher) {
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "flaky"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "flaky"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
 			if crashes--; crashes >= 0 {
 				c.Worker.Crash()
 			}
@@ -105,14 +107,14 @@ func flaky(crashes int) func(*host.Config, *hosttest.Launcher) {
 
 func TestIdempotentCallIsRerunOnAnotherWorker(t *testing.T) {
 	inBubble(t, flaky(1), func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
-		c := r.open(host.Request{Tool: "flaky", Idempotent: true, Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
+		c := r.open(driver.Request{Tool: "flaky", Idempotent: true, Session: "s"})
 		first := c.Worker()
 		m, err := c.Recv(r.Context())
-		if err != nil || host.WorkerID(m.Payload) == first || c.Worker() == first {
+		if err != nil || driver.WorkerID(m.Payload) == first || c.Worker() == first {
 			r.Errorf("got %q, %v; the crash was on %s", m.Payload, err, first)
 		}
-		r.wantEvents(host.EventCallRetried, 1)
+		r.wantEvents(pool.EventCallRetried, 1)
 	})
 }
 
@@ -123,17 +125,17 @@ func TestRerunsAreBoundedAndCanBeSwitchedOff(t *testing.T) {
 			c.Pools[0].Barrier.Retries = retries
 		}
 		inBubbleNow(t, change, func(r *rig) {
-			r.wantRan(r.fails(host.Request{Tool: "flaky", Idempotent: true}, errdefs.WorkerCrashed), true)
-			r.wantEvents(host.EventCallRetried, crashes-1)
-			r.must(host.Request{Tool: "flaky", Idempotent: true})
+			r.wantRan(r.fails(driver.Request{Tool: "flaky", Idempotent: true}, errdefs.WorkerCrashed), true)
+			r.wantEvents(pool.EventCallRetried, crashes-1)
+			r.must(driver.Request{Tool: "flaky", Idempotent: true})
 		})
 	}
 }
 
 func TestWhatMayHaveRunIsNeverRerun(t *testing.T) {
 	inBubble(t, flaky(1), func(r *rig) {
-		r.wantRan(r.fails(host.Request{Tool: "flaky"}, errdefs.WorkerCrashed), true)
-		r.wantEvents(host.EventCallRetried, 0)
+		r.wantRan(r.fails(driver.Request{Tool: "flaky"}, errdefs.WorkerCrashed), true)
+		r.wantEvents(pool.EventCallRetried, 0)
 		if s := r.settled(); s.Calls != 1 {
 			r.Errorf("%d starts", s.Calls)
 		}
@@ -143,7 +145,7 @@ func TestWhatMayHaveRunIsNeverRerun(t *testing.T) {
 func TestCallThatItsWorkerRefusedUnrunIsGivenToAnother(t *testing.T) {
 	refusals := 1
 	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "closing"}, Run: func(context.Context, *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "closing"}, Run: func(context.Context, *hosttest.Call) ([]byte, error) {
 			if refusals--; refusals >= 0 {
 				return nil, errdefs.New(errdefs.Draining, "the worker takes no new calls")
 			}
@@ -151,18 +153,18 @@ func TestCallThatItsWorkerRefusedUnrunIsGivenToAnother(t *testing.T) {
 		}})
 	}
 	inBubble(t, change, func(r *rig) {
-		r.must(host.Request{Tool: "closing"})
-		r.wantEvents(host.EventCallRetried, 1)
+		r.must(driver.Request{Tool: "closing"})
+		r.wantEvents(pool.EventCallRetried, 1)
 	})
 }
 
 func TestCallerWhoStopsWaitingDuringAPauseIsFreeAtOnce(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		flaky(1)(c, l)
-		c.Pools[0].Retry = host.Retry{Backoff: 10 * time.Second, MaxDelay: time.Minute}
+		c.Pools[0].Retry = pool.Retry{Backoff: 10 * time.Second, MaxDelay: time.Minute}
 	}
 	inBubble(t, change, func(r *rig) {
-		c := r.open(host.Request{Tool: "flaky", Idempotent: true})
+		c := r.open(driver.Request{Tool: "flaky", Idempotent: true})
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
 		defer cancel()
 		took := timed(func() {
@@ -180,7 +182,7 @@ func TestCallIsRerunWhileTheHostDrains(t *testing.T) {
 	var ran atomic.Int32
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		c.ShutdownTimeout = time.Minute
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "flaky", Idempotent: true}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "flaky", Idempotent: true}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
 			time.Sleep(time.Second)
 			if ran.Add(1) == 1 {
 				c.Worker.Crash()
@@ -190,7 +192,7 @@ func TestCallIsRerunWhileTheHostDrains(t *testing.T) {
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
-		other, call := r.start(r.Context(), host.Request{Tool: "busy"}), r.start(r.Context(), host.Request{Tool: "flaky"})
+		other, call := r.start(r.Context(), driver.Request{Tool: "busy"}), r.start(r.Context(), driver.Request{Tool: "flaky"})
 		ended := make(chan error, 1)
 		go func() { ended <- r.stop() }()
 		if err := <-call; err != nil {
@@ -203,13 +205,13 @@ func TestCallIsRerunWhileTheHostDrains(t *testing.T) {
 func TestShutdownDoesNotWaitForThePauseBeforeARetry(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		refusing(100)(c, l)
-		c.Pools[0].Retry = host.Retry{Attempts: 5, Backoff: time.Hour, MaxDelay: time.Hour, Jitter: -1}
+		c.Pools[0].Retry = pool.Retry{Attempts: 5, Backoff: time.Hour, MaxDelay: time.Hour, Jitter: -1}
 		c.Pools[0].Breaker.Threshold = -1
 		c.CallTimeout = 24 * time.Hour
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
-		call := r.start(r.Context(), host.Request{Tool: "echo"})
+		call := r.start(r.Context(), driver.Request{Tool: "echo"})
 		if took := timed(func() { _ = r.stop() }); took > 11*time.Second {
 			r.Errorf("the host took %s to end", took)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -17,7 +18,7 @@ func TestCallGoesToItsSessionsOwner(t *testing.T) {
 	bubbleOf(t, 3, nil, func(n *nodes) {
 		n.opened("s", "n1")
 		for _, via := range []string{"n1", "n2", "n3"} {
-			c := n.rigs[via].open(host.Request{Tool: "echo", Session: "s", Payload: []byte(via)})
+			c := n.rigs[via].open(driver.Request{Tool: "echo", Session: "s", Payload: []byte(via)})
 			m, err := c.Recv(n.Context())
 			if err != nil || string(m.Payload) != via || !m.Last {
 				n.Fatalf("via %s: %q, %v", via, m.Payload, err)
@@ -42,7 +43,7 @@ func TestChunksCrossNodesInBothDirections(t *testing.T) {
 	bubbleOf(t, 2, nil, func(n *nodes) {
 		n.opened("s", "n1")
 		n.members["n1"].SetDelay(5 * time.Millisecond)
-		down := n.rigs["n2"].open(host.Request{Tool: "count", Session: "s", Stream: true})
+		down := n.rigs["n2"].open(driver.Request{Tool: "count", Session: "s", Stream: true})
 		var got strings.Builder
 		for {
 			m, err := down.Recv(n.Context())
@@ -57,7 +58,7 @@ func TestChunksCrossNodesInBothDirections(t *testing.T) {
 		if got.String() != "123" {
 			n.Errorf("chunks %q", got.String())
 		}
-		up := n.rigs["n2"].open(host.Request{Tool: "join", Session: "s", Input: true})
+		up := n.rigs["n2"].open(driver.Request{Tool: "join", Session: "s", Input: true})
 		for _, b := range []string{"a", "b", "c"} {
 			if err := up.Send(n.Context(), []byte(b)); err != nil {
 				n.Fatal(err)
@@ -76,7 +77,7 @@ func TestCancelFreesTheCallerAndTheSlotOfTheOtherNode(t *testing.T) {
 	bubbleOf(t, 2, nil, func(n *nodes) {
 		n.opened("s", "n1")
 		ctx, cancel := context.WithCancel(n.Context())
-		out := n.rigs["n2"].start(ctx, host.Request{Tool: "busy", Session: "s"})
+		out := n.rigs["n2"].start(ctx, driver.Request{Tool: "busy", Session: "s"})
 		time.Sleep(time.Second)
 		took := timed(func() {
 			cancel()
@@ -95,7 +96,7 @@ func TestDeadlineGoesAlong(t *testing.T) {
 	var deadline time.Time
 	change := func(id string, _ *host.Config, l *hosttest.Launcher) {
 		if id == "n1" {
-			l.OnStart = func(_ *hosttest.Worker, inv host.Invocation) error { deadline = inv.Deadline; return nil }
+			l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error { deadline = inv.Deadline; return nil }
 		}
 	}
 	bubbleOf(t, 2, change, func(n *nodes) {
@@ -103,7 +104,7 @@ func TestDeadlineGoesAlong(t *testing.T) {
 		ctx, cancel := within(3 * time.Second)
 		defer cancel()
 		want, _ := ctx.Deadline()
-		_, err := n.rigs["n2"].do(ctx, host.Request{Tool: "busy", Session: "s"})
+		_, err := n.rigs["n2"].do(ctx, driver.Request{Tool: "busy", Session: "s"})
 		n.rigs["n2"].wantRan(n.rigs["n2"].wantReason(err, errdefs.Deadline), true)
 		if !deadline.Equal(want) || !time.Now().Equal(want) {
 			n.Errorf("the worker had until %s, the call ended at %s, want %s", deadline, time.Now(), want)
@@ -117,7 +118,7 @@ func TestCallWaitsForTheSessionOfADeadNode(t *testing.T) {
 		n.fail("n1")
 		after(n.T, 1250*time.Millisecond, func() { n.move("s", "n3") })
 		took := timed(func() {
-			if at := n.where("n2", host.Request{Tool: "echo", Session: "s"}); at != "n3" {
+			if at := n.where("n2", driver.Request{Tool: "echo", Session: "s"}); at != "n3" {
 				n.Errorf("ran on %s", at)
 			}
 		})
@@ -130,7 +131,7 @@ func TestCallWaitsForTheSessionOfADeadNode(t *testing.T) {
 func TestCallWhoseNodeDiesMayHaveRun(t *testing.T) {
 	bubbleOf(t, 3, nil, func(n *nodes) {
 		n.opened("s", "n1")
-		out := n.rigs["n2"].start(n.Context(), host.Request{Tool: "busy", Session: "s"})
+		out := n.rigs["n2"].start(n.Context(), driver.Request{Tool: "busy", Session: "s"})
 		n.fail("n1")
 		e := n.rigs["n2"].wantReason(<-out, errdefs.HostUnreachable)
 		n.rigs["n2"].wantRan(e, true)
@@ -150,7 +151,7 @@ func TestIdempotentCallOfADeadNodeRunsAgain(t *testing.T) {
 		t.Run(to, func(t *testing.T) {
 			bubbleOf(t, 3, nil, func(n *nodes) {
 				n.opened("s", "n1")
-				c := n.rigs["n2"].open(host.Request{Tool: "work", Session: "s", Idempotent: true, Payload: []byte("x")})
+				c := n.rigs["n2"].open(driver.Request{Tool: "work", Session: "s", Idempotent: true, Payload: []byte("x")})
 				after(n.T, 500*time.Millisecond, func() { n.fail("n1") })
 				after(n.T, 1500*time.Millisecond, func() { n.move("s", to) })
 				m, err := c.Recv(n.Context())
@@ -168,7 +169,7 @@ func TestIdempotentCallOfADeadNodeRunsAgain(t *testing.T) {
 func TestClosingACallWhileItIsRunAgainIsSafe(t *testing.T) {
 	bubbleOf(t, 2, nil, func(n *nodes) {
 		n.opened("s", "n1")
-		c := n.rigs["n2"].open(host.Request{Tool: "busy", Session: "s", Idempotent: true})
+		c := n.rigs["n2"].open(driver.Request{Tool: "busy", Session: "s", Idempotent: true})
 		after(n.T, 500*time.Millisecond, func() { n.fail("n1") })
 		after(n.T, time.Second, func() { n.move("s", "n2") })
 		after(n.T, 3*time.Second, c.Close)
@@ -188,11 +189,11 @@ func TestCallOnANodeThatHangsEndsWhenItsSessionHasMoved(t *testing.T) {
 				n.opened("s", "n1")
 				var out <-chan error
 				if started {
-					out = n.rigs["n2"].start(n.Context(), host.Request{Tool: "busy", Session: "s"})
+					out = n.rigs["n2"].start(n.Context(), driver.Request{Tool: "busy", Session: "s"})
 				}
 				n.members["n1"].SetHung(true)
 				if !started {
-					out = n.rigs["n2"].start(n.Context(), host.Request{Tool: "busy", Session: "s"})
+					out = n.rigs["n2"].start(n.Context(), driver.Request{Tool: "busy", Session: "s"})
 				}
 				after(n.T, 1200*time.Millisecond, func() { n.members["n1"].SetDown(true); n.move("s", "n3") })
 				var err error
@@ -218,7 +219,7 @@ func TestSessionThatMovesWhileACallIsOnItsWayIsFollowed(t *testing.T) {
 		n.opened("s", "n1")
 		n.members["n1"].SetDelay(20 * time.Millisecond)
 		after(n.T, 10*time.Millisecond, func() { n.move("s", "n3") })
-		if at := n.where("n2", host.Request{Tool: "echo", Session: "s"}); at != "n3" {
+		if at := n.where("n2", driver.Request{Tool: "echo", Session: "s"}); at != "n3" {
 			n.Errorf("ran on %s", at)
 		}
 		if n.runs("n1") != 1 {
@@ -236,7 +237,7 @@ func TestCallWaitsForALeaseThatFlaps(t *testing.T) {
 				after(n.T, time.Duration(300+100*i)*time.Millisecond, func() { n.members["n1"].SetLease(i != 1) })
 			}
 			before := n.runs("n1")
-			took := timed(func() { n.where(via, host.Request{Tool: "echo", Session: "s"}) })
+			took := timed(func() { n.where(via, driver.Request{Tool: "echo", Session: "s"}) })
 			time.Sleep(time.Second)
 			if took < 300*time.Millisecond || took > time.Second || n.runs("n1") != before+1 {
 				n.Errorf("via %s: after %s, %d runs", via, took, n.runs("n1")-before)
@@ -252,7 +253,7 @@ func TestCallThatNoNodeTakesHasNotRun(t *testing.T) {
 		for via, want := range map[string]errdefs.Reason{"n1": errdefs.NoQuorum, "n2": errdefs.Deadline} {
 			ctx, cancel := within(2 * time.Second)
 			var err error
-			took := timed(func() { _, err = n.rigs[via].do(ctx, host.Request{Tool: "echo", Session: "s"}) })
+			took := timed(func() { _, err = n.rigs[via].do(ctx, driver.Request{Tool: "echo", Session: "s"}) })
 			cancel()
 			e := n.rigs[via].wantReason(err, want)
 			n.rigs[via].wantRan(e, false)
@@ -261,7 +262,7 @@ func TestCallThatNoNodeTakesHasNotRun(t *testing.T) {
 			}
 		}
 		ctx, cancel := context.WithCancel(n.Context())
-		out := n.rigs["n2"].start(ctx, host.Request{Tool: "echo", Session: "s"})
+		out := n.rigs["n2"].start(ctx, driver.Request{Tool: "echo", Session: "s"})
 		cancel()
 		n.rigs["n2"].wantRan(n.rigs["n2"].wantReason(<-out, errdefs.Cancelled), false)
 		if n.runs("n1") != 1 {
@@ -277,12 +278,12 @@ func TestNodeWithoutALeaseSendsCallersElsewhereBeforeTheirDeadline(t *testing.T)
 		ctx, cancel := within(time.Minute)
 		defer cancel()
 		var err error
-		took := timed(func() { _, err = n.rigs["n1"].do(ctx, host.Request{Tool: "echo", Session: "s"}) })
+		took := timed(func() { _, err = n.rigs["n1"].do(ctx, driver.Request{Tool: "echo", Session: "s"}) })
 		n.rigs["n1"].wantRan(n.rigs["n1"].wantReason(err, errdefs.NoQuorum), false)
 		if took < 2*time.Second || took > 2200*time.Millisecond {
 			n.Errorf("after %s, want 2 s", took)
 		}
-		n.rigs["n1"].must(host.Request{Tool: "echo"})
+		n.rigs["n1"].must(driver.Request{Tool: "echo"})
 	})
 }
 
@@ -297,14 +298,14 @@ func TestNodesThatDisagreeForwardACallOnce(t *testing.T) {
 		n.members["n2"].Lag("s", n.members["n1"], epoch)
 		ctx, cancel := within(time.Second)
 		defer cancel()
-		_, err = n.rigs["n1"].do(ctx, host.Request{Tool: "echo", Session: "s"})
+		_, err = n.rigs["n1"].do(ctx, driver.Request{Tool: "echo", Session: "s"})
 		e := n.rigs["n1"].wantReason(err, errdefs.Deadline)
 		n.rigs["n1"].wantRan(e, false)
 		if !strings.Contains(e.Hint, "ask node n1") {
 			n.Errorf("hint %q", e.Hint)
 		}
 		n.members["n1"].CatchUp()
-		if at := n.where("n1", host.Request{Tool: "echo", Session: "s"}); at != "n1" {
+		if at := n.where("n1", driver.Request{Tool: "echo", Session: "s"}); at != "n1" {
 			n.Errorf("ran on %s", at)
 		}
 		if hops := n.members["n2"].Asked(); hops < 5 || hops > 20 {
@@ -324,7 +325,7 @@ func TestNodeThatLagsWaitsToHearOfItsSession(t *testing.T) {
 				n.opened("s", "n1")
 				n.members["n1"].Lag("s", nil, 0)
 				after(n.T, lag, n.members["n1"].CatchUp)
-				took := timed(func() { n.where("n2", host.Request{Tool: "echo", Session: "s"}) })
+				took := timed(func() { n.where("n2", driver.Request{Tool: "echo", Session: "s"}) })
 				if took < lag || took > lag+150*time.Millisecond {
 					n.Errorf("answered after %s", took)
 				}
@@ -339,18 +340,18 @@ func TestNodeThatLagsWaitsToHearOfItsSession(t *testing.T) {
 func TestForwardedCallIsRefusedByANodeThatIsNotTheOwner(t *testing.T) {
 	bubbleOf(t, 2, nil, func(n *nodes) {
 		n.opened("s", "n1")
-		_, err := n.rigs["n2"].OpenForwarded(n.Context(), host.Forwarded{Request: host.Request{Tool: "echo", Session: "s"}, ID: "x", From: "n3"})
+		_, err := n.rigs["n2"].OpenForwarded(n.Context(), driver.Forwarded{Request: driver.Request{Tool: "echo", Session: "s"}, ID: "x", From: "n3"})
 		e := n.rigs["n2"].wantReason(err, errdefs.SessionMoved)
 		if n.rigs["n2"].wantRan(e, false); e.Hint != "ask node n1" || e.Where.Call != "x" {
 			n.Errorf("%v", err)
 		}
 		n.members["n1"].SetLease(false)
-		_, err = n.rigs["n1"].OpenForwarded(n.Context(), host.Forwarded{Request: host.Request{Tool: "echo", Session: "s"}, ID: "x", From: "n3"})
+		_, err = n.rigs["n1"].OpenForwarded(n.Context(), driver.Forwarded{Request: driver.Request{Tool: "echo", Session: "s"}, ID: "x", From: "n3"})
 		n.rigs["n1"].wantReason(err, errdefs.Fenced)
-		for name, f := range map[string]host.Forwarded{
-			"no id":         {Request: host.Request{Tool: "echo"}},
-			"bad tool":      {Request: host.Request{Tool: "é"}, ID: "x"},
-			"deep ancestry": {Request: host.Request{Tool: "echo"}, ID: "x", Ancestors: make([]host.SessionID, 2000)},
+		for name, f := range map[string]driver.Forwarded{
+			"no id":         {Request: driver.Request{Tool: "echo"}},
+			"bad tool":      {Request: driver.Request{Tool: "é"}, ID: "x"},
+			"deep ancestry": {Request: driver.Request{Tool: "echo"}, ID: "x", Ancestors: make([]driver.SessionID, 2000)},
 		} {
 			if _, err := n.rigs["n1"].OpenForwarded(n.Context(), f); err == nil {
 				n.Errorf("%s: accepted", name)
@@ -364,7 +365,7 @@ func TestSessionOpenedOnTwoNodesAtOnceHasOneOwner(t *testing.T) {
 		var outs []<-chan error
 		for i := range 9 {
 			via := "n" + string(rune('1'+i%3))
-			outs = append(outs, n.rigs[via].start(n.Context(), host.Request{Tool: "work", Session: "s"}))
+			outs = append(outs, n.rigs[via].start(n.Context(), driver.Request{Tool: "work", Session: "s"}))
 		}
 		for _, out := range outs {
 			if err := <-out; err != nil {
@@ -387,9 +388,9 @@ func TestSessionOpenedOnTwoNodesAtOnceHasOneOwner(t *testing.T) {
 
 func TestSessionThatMustExistIsNotOpened(t *testing.T) {
 	bubbleOf(t, 2, nil, func(n *nodes) {
-		n.rigs["n2"].fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
+		n.rigs["n2"].fails(driver.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
 		n.opened("s", "n1")
-		if at := n.where("n2", host.Request{Tool: "echo", Session: "s", MustExist: true}); at != "n1" {
+		if at := n.where("n2", driver.Request{Tool: "echo", Session: "s", MustExist: true}); at != "n1" {
 			n.Errorf("ran on %s", at)
 		}
 	})
@@ -400,11 +401,11 @@ func TestCallOfASessionCannotWaitForItselfAcrossNodes(t *testing.T) {
 		n.opened("s", "n1")
 		var nested error
 		n.offer("n2", "loop", func(ctx context.Context, _ []byte) ([]byte, error) {
-			_, nested = n.rigs["n2"].do(ctx, host.Request{Tool: "echo", Session: "s"})
+			_, nested = n.rigs["n2"].do(ctx, driver.Request{Tool: "echo", Session: "s"})
 			return nil, nested
 		})
 		took := timed(func() {
-			n.rigs["n1"].fails(host.Request{Tool: "ask", Session: "s", Payload: []byte("loop")}, errdefs.CallCycle)
+			n.rigs["n1"].fails(driver.Request{Tool: "ask", Session: "s", Payload: []byte("loop")}, errdefs.CallCycle)
 		})
 		n.rigs["n2"].wantRan(n.rigs["n2"].wantReason(nested, errdefs.CallCycle), false)
 		if took > 100*time.Millisecond {
@@ -418,14 +419,14 @@ func TestNestedCallBeginsOnANodeThatDrains(t *testing.T) {
 		n.opened("s", "n2")
 		n.offer("n1", "go", func(ctx context.Context, _ []byte) ([]byte, error) {
 			time.Sleep(2 * time.Second)
-			return n.rigs["n1"].do(ctx, host.Request{Tool: "echo", Session: "s"})
+			return n.rigs["n1"].do(ctx, driver.Request{Tool: "echo", Session: "s"})
 		})
-		out := n.rigs["n1"].start(n.Context(), host.Request{Tool: "ask", Payload: []byte("go")})
-		busy := n.rigs["n2"].start(n.Context(), host.Request{Tool: "busy"})
+		out := n.rigs["n1"].start(n.Context(), driver.Request{Tool: "ask", Payload: []byte("go")})
+		busy := n.rigs["n2"].start(n.Context(), driver.Request{Tool: "busy"})
 		stopped := make(chan error, 1)
 		go func() { stopped <- n.rigs["n2"].stop() }()
 		time.Sleep(time.Second)
-		_, err := n.rigs["n2"].OpenForwarded(n.Context(), host.Forwarded{Request: host.Request{Tool: "echo", Session: "s"}, ID: "x", From: "n1"})
+		_, err := n.rigs["n2"].OpenForwarded(n.Context(), driver.Forwarded{Request: driver.Request{Tool: "echo", Session: "s"}, ID: "x", From: "n1"})
 		n.rigs["n2"].wantReason(err, errdefs.Draining)
 		if err := <-out; err != nil {
 			n.Errorf("nested: %v", err)
@@ -439,13 +440,13 @@ func TestNestedCallBeginsOnANodeThatDrains(t *testing.T) {
 func TestCallWaitsWhileItsSessionsNodeDrains(t *testing.T) {
 	bubbleOf(t, 2, nil, func(n *nodes) {
 		n.opened("s", "n1")
-		n.rigs["n1"].start(n.Context(), host.Request{Tool: "busy"})
+		n.rigs["n1"].start(n.Context(), driver.Request{Tool: "busy"})
 		stopped := make(chan error, 1)
 		go func() { stopped <- n.rigs["n1"].stop() }()
 		synctest.Wait()
-		n.rigs["n1"].fails(host.Request{Tool: "echo", Session: "s"}, errdefs.Draining) // its own callers know where else to go
+		n.rigs["n1"].fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.Draining) // its own callers know where else to go
 		after(n.T, 400*time.Millisecond, func() { n.move("s", "n2") })
-		if at := n.where("n2", host.Request{Tool: "echo", Session: "s"}); at != "n2" {
+		if at := n.where("n2", driver.Request{Tool: "echo", Session: "s"}); at != "n2" {
 			n.Errorf("ran on %s", at)
 		}
 		if err := <-stopped; err != nil {
@@ -458,7 +459,7 @@ func TestShutdownDoesNotWaitForCallsThatWaitForAnOwner(t *testing.T) {
 	bubbleOf(t, 2, nil, func(n *nodes) {
 		n.opened("s", "n1")
 		n.members["n1"].SetReachable(false)
-		out := n.rigs["n2"].start(n.Context(), host.Request{Tool: "echo", Session: "s"})
+		out := n.rigs["n2"].start(n.Context(), driver.Request{Tool: "echo", Session: "s"})
 		if took := timed(func() { _ = n.rigs["n2"].stop() }); took > time.Second {
 			n.Errorf("stopped after %s", took)
 		}
@@ -477,7 +478,7 @@ func TestAnyNodeClosesASessionOnItsOwner(t *testing.T) {
 		if n.rigs["n1"].Status().Sessions != 0 {
 			n.Error("its owner still has it")
 		}
-		n.rigs["n3"].fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
+		n.rigs["n3"].fails(driver.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
 		if err := n.rigs["n2"].CloseSession(n.Context(), "s"); err != nil {
 			n.Errorf("closing what isn't there: %v", err)
 		}
@@ -493,7 +494,7 @@ func TestCallWhoseStartIsNotAnsweredMayHaveRun(t *testing.T) {
 		for i, idempotent := range []bool{false, true} {
 			before := n.runs("n1")
 			after(n.T, 75*time.Millisecond, n.members["n1"].Cut)
-			_, err := n.rigs["n2"].do(n.Context(), host.Request{Tool: "work", Session: "s", Idempotent: idempotent})
+			_, err := n.rigs["n2"].do(n.Context(), driver.Request{Tool: "work", Session: "s", Idempotent: idempotent})
 			if !idempotent {
 				n.rigs["n2"].wantRan(n.rigs["n2"].wantReason(err, errdefs.HostUnreachable), true)
 			} else if err != nil {
@@ -513,7 +514,7 @@ func TestForwardedCallOfASessionThatIsTakenAwayIsFenced(t *testing.T) {
 		for i, idempotent := range []bool{false, true} {
 			from, to := []string{"n1", "n3"}[i], []string{"n3", "n1"}[i]
 			after(n.T, 500*time.Millisecond, func() { n.move("s", to) })
-			c := n.rigs["n2"].open(host.Request{Tool: "work", Session: "s", Idempotent: idempotent})
+			c := n.rigs["n2"].open(driver.Request{Tool: "work", Session: "s", Idempotent: idempotent})
 			if at := c.Place().Node; at != from {
 				n.Fatalf("it began on %s", at)
 			}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -71,7 +72,7 @@ func (u *unrest) note(name string) {
 
 func (u *unrest) run() {
 	for i := range 4 {
-		u.opened(host.SessionID(fmt.Sprint("s", i)), fmt.Sprint("n", 1+i%3))
+		u.opened(driver.SessionID(fmt.Sprint("s", i)), fmt.Sprint("n", 1+i%3))
 	}
 	quiet := make(chan struct{})
 	var callers, trouble sync.WaitGroup
@@ -85,7 +86,7 @@ func (u *unrest) run() {
 	trouble.Wait()
 	u.calm()
 	for i := range 4 {
-		u.where("n1", host.Request{Tool: "echo", Session: host.SessionID(fmt.Sprint("s", i)), Payload: fmt.Append(nil, "last", i)})
+		u.where("n1", driver.Request{Tool: "echo", Session: driver.SessionID(fmt.Sprint("s", i)), Payload: fmt.Append(nil, "last", i)})
 	}
 	u.stop()
 	u.check()
@@ -99,8 +100,8 @@ func (u *unrest) run() {
 func (u *unrest) call(dice *rand.Rand, caller string) {
 	for i := range 30 {
 		name := fmt.Sprint(caller, "-", i)
-		req := host.Request{
-			Tool: []string{"echo", "short"}[dice.IntN(2)], Payload: []byte(name), Idempotent: dice.IntN(3) == 0, Session: host.SessionID(fmt.Sprint("s", dice.IntN(5))),
+		req := driver.Request{
+			Tool: []string{"echo", "short"}[dice.IntN(2)], Payload: []byte(name), Idempotent: dice.IntN(3) == 0, Session: driver.SessionID(fmt.Sprint("s", dice.IntN(5))),
 		}
 		if req.Session == "s4" {
 			req.Session = ""
@@ -160,7 +161,7 @@ func (u *unrest) trouble(quiet <-chan struct{}) {
 		case 6:
 			u.mend(id)
 		case 7:
-			u.move(host.SessionID(fmt.Sprint("s", u.dice.IntN(4))), id)
+			u.move(driver.SessionID(fmt.Sprint("s", u.dice.IntN(4))), id)
 		}
 	}
 }
@@ -193,7 +194,7 @@ func (u *unrest) calm() {
 		u.mend(id)
 	}
 	for i := range 4 {
-		u.move(host.SessionID(fmt.Sprint("s", i)), fmt.Sprint("n", 1+i%3))
+		u.move(driver.SessionID(fmt.Sprint("s", i)), fmt.Sprint("n", 1+i%3))
 	}
 	time.Sleep(time.Minute)
 }

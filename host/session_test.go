@@ -12,20 +12,21 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // spy is a registry that counts what it's asked, and fails when told to.
 type spy struct {
-	*host.MemoryRegistry
+	*driver.MemoryRegistry
 
 	mu    sync.Mutex // guards all below
 	asked map[string]int
 	fail  error
 }
 
-func newSpy() *spy { return &spy{MemoryRegistry: host.NewMemoryRegistry(0), asked: map[string]int{}} }
+func newSpy() *spy { return &spy{MemoryRegistry: driver.NewMemoryRegistry(0), asked: map[string]int{}} }
 
 func (s *spy) note(what string) error {
 	s.mu.Lock()
@@ -48,28 +49,28 @@ func (s *spy) counts() map[string]int {
 	return out
 }
 
-func (s *spy) OpenSession(ctx context.Context, x host.Session) (host.Session, error) {
+func (s *spy) OpenSession(ctx context.Context, x driver.Session) (driver.Session, error) {
 	if err := s.note("open"); err != nil {
-		return host.Session{}, err
+		return driver.Session{}, err
 	}
 	return s.MemoryRegistry.OpenSession(ctx, x)
 }
 
-func (s *spy) Session(ctx context.Context, id host.SessionID) (host.Session, error) {
+func (s *spy) Session(ctx context.Context, id driver.SessionID) (driver.Session, error) {
 	if err := s.note("read"); err != nil {
-		return host.Session{}, err
+		return driver.Session{}, err
 	}
 	return s.MemoryRegistry.Session(ctx, id)
 }
 
-func (s *spy) BindSession(ctx context.Context, id host.SessionID, w host.WorkerID, from uint64) (host.Session, error) {
+func (s *spy) BindSession(ctx context.Context, id driver.SessionID, w driver.WorkerID, from uint64) (driver.Session, error) {
 	if err := s.note("bind"); err != nil {
-		return host.Session{}, err
+		return driver.Session{}, err
 	}
 	return s.MemoryRegistry.BindSession(ctx, id, w, from)
 }
 
-func (s *spy) CloseSession(ctx context.Context, id host.SessionID, expired bool) error {
+func (s *spy) CloseSession(ctx context.Context, id driver.SessionID, expired bool) error {
 	if err := s.note("close"); err != nil {
 		return err
 	}
@@ -90,11 +91,11 @@ func (r *rig) wantAsked(s *spy, want map[string]int) {
 func TestSessionIsOpenedByItsFirstCallAndThenCostsNothing(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
-		first := r.open(host.Request{Tool: "echo", Session: "s"})
+		first := r.open(driver.Request{Tool: "echo", Session: "s"})
 		_, _ = first.Recv(r.Context())
 		r.wantAsked(s, map[string]int{"read": 1, "open": 1})
 		for range 10 {
-			c := r.open(host.Request{Tool: "echo", Session: "s", MustExist: true})
+			c := r.open(driver.Request{Tool: "echo", Session: "s", MustExist: true})
 			_, _ = c.Recv(r.Context())
 			if c.Worker() != first.Worker() || !c.Home() {
 				r.Fatalf("ran on %s (home %t), want the home %s", c.Worker(), c.Home(), first.Worker())
@@ -109,16 +110,16 @@ func TestSessionIsOpenedByItsFirstCallAndThenCostsNothing(t *testing.T) {
 }
 
 // restoredFirst is a registry in which a session is restored, without a home, just before a call opens it.
-type restoredFirst struct{ host.Registry }
+type restoredFirst struct{ driver.Registry }
 
-func (r restoredFirst) OpenSession(ctx context.Context, s host.Session) (host.Session, error) {
+func (r restoredFirst) OpenSession(ctx context.Context, s driver.Session) (driver.Session, error) {
 	s.Home = ""
 	return r.Registry.OpenSession(ctx, s)
 }
 
 func TestCallThatFindsItsSessionRestoredGivesItAHome(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Registry = restoredFirst{newSpy()} }, func(r *rig) {
-		c := r.open(host.Request{Tool: "echo", Session: "s"})
+		c := r.open(driver.Request{Tool: "echo", Session: "s"})
 		if _, err := c.Recv(r.Context()); err != nil || !c.Home() {
 			r.Errorf("at its home: %t, %v", c.Home(), err)
 		}
@@ -127,22 +128,22 @@ func TestCallThatFindsItsSessionRestoredGivesItAHome(t *testing.T) {
 
 func TestMustExistOpensNothing(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		r.wantRan(r.fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound), false)
+		r.wantRan(r.fails(driver.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound), false)
 		if s := r.Status(); s.Sessions != 0 {
 			r.Errorf("%d sessions are in use", s.Sessions)
 		}
-		r.fails(host.Request{Tool: "echo", MustExist: true}, errdefs.InvalidArguments)
+		r.fails(driver.Request{Tool: "echo", MustExist: true}, errdefs.InvalidArguments)
 	})
 }
 
 func TestCallOfABusyHomeRunsElsewhereWithoutARegistryWrite(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
-		first := r.open(host.Request{Tool: "echo", Session: "s"})
+		first := r.open(driver.Request{Tool: "echo", Session: "s"})
 		_, _ = first.Recv(r.Context())
 		var other *host.Call // occupies the home
 		for {
-			other = r.open(host.Request{Tool: "busy"})
+			other = r.open(driver.Request{Tool: "busy"})
 			if other.Worker() == first.Worker() {
 				break
 			}
@@ -155,7 +156,7 @@ func TestCallOfABusyHomeRunsElsewhereWithoutARegistryWrite(t *testing.T) {
 			}
 		}
 		_ = s.counts()
-		c := r.open(host.Request{Tool: "echo", Session: "s"})
+		c := r.open(driver.Request{Tool: "echo", Session: "s"})
 		_, _ = c.Recv(r.Context())
 		if c.Home() || c.Worker() == first.Worker() {
 			r.Errorf("ran on %s, home %t; want a visit elsewhere", c.Worker(), c.Home())
@@ -171,7 +172,7 @@ func TestCallOfABusyHomeRunsElsewhereWithoutARegistryWrite(t *testing.T) {
 func TestDeadHomeIsReboundOnce(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
-		first := r.open(host.Request{Tool: "echo", Session: "s"})
+		first := r.open(driver.Request{Tool: "echo", Session: "s"})
 		_, _ = first.Recv(r.Context())
 		before, _ := r.Sessions(r.Context())
 		r.launcher.Worker(first.Worker()).Crash()
@@ -179,7 +180,7 @@ func TestDeadHomeIsReboundOnce(t *testing.T) {
 		_ = s.counts()
 		var c *host.Call
 		for range 3 {
-			c = r.open(host.Request{Tool: "echo", Session: "s"})
+			c = r.open(driver.Request{Tool: "echo", Session: "s"})
 			_, _ = c.Recv(r.Context())
 			if !c.Home() {
 				r.Error("the new home isn't home")
@@ -196,7 +197,7 @@ func TestDeadHomeIsReboundOnce(t *testing.T) {
 func TestCallsOfOneSessionRunOneAtATimeInOrder(t *testing.T) {
 	var order []string
 	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnStart = func(_ *hosttest.Worker, inv host.Invocation) error {
+		l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error {
 			order = append(order, string(inv.Payload))
 			return nil
 		}
@@ -205,7 +206,7 @@ func TestCallsOfOneSessionRunOneAtATimeInOrder(t *testing.T) {
 		took := timed(func() {
 			var all []<-chan error
 			for _, n := range []string{"a", "b", "c"} {
-				all = append(all, r.start(r.Context(), host.Request{Tool: "work", Session: "s", Payload: []byte(n)}))
+				all = append(all, r.start(r.Context(), driver.Request{Tool: "work", Session: "s", Payload: []byte(n)}))
 			}
 			if s := r.settled(); s.Queued != 2 || s.Busy != 1 {
 				r.Errorf("queued %d, busy %d; want 2 and 1", s.Queued, s.Busy)
@@ -224,17 +225,17 @@ func TestCallsOfOneSessionRunOneAtATimeInOrder(t *testing.T) {
 
 func TestCallThatLeavesItsSessionsQueueHoldsNothing(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		r.start(r.Context(), host.Request{Tool: "work", Session: "s"})
+		r.start(r.Context(), driver.Request{Tool: "work", Session: "s"})
 		ctx, cancel := context.WithCancel(r.Context())
-		gone := r.start(ctx, host.Request{Tool: "busy", Session: "s"})
-		next := r.start(r.Context(), host.Request{Tool: "echo", Session: "s"})
+		gone := r.start(ctx, driver.Request{Tool: "busy", Session: "s"})
+		next := r.start(r.Context(), driver.Request{Tool: "echo", Session: "s"})
 		cancel()
 		r.wantRan(r.wantReason(<-gone, errdefs.Cancelled), false)
 		if took := timed(func() { <-next }); took != time.Second {
 			r.Errorf("the next waited for %s", took)
 		}
-		r.start(r.Context(), host.Request{Tool: "busy", Session: "s"})
-		if took := timed(func() { r.fails(host.Request{Tool: "echo", Session: "s"}, errdefs.QueueTimeout) }); took != 5*time.Second {
+		r.start(r.Context(), driver.Request{Tool: "busy", Session: "s"})
+		if took := timed(func() { r.fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.QueueTimeout) }); took != 5*time.Second {
 			r.Errorf("queue_timeout after %s", took)
 		}
 	})
@@ -244,10 +245,10 @@ func TestQueueSizeBoundsThoseWhoWaitForTheirTurn(t *testing.T) {
 	change := func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].QueueSize = 2 }
 	inBubble(t, change, func(r *rig) {
 		for range 3 {
-			r.start(r.Context(), host.Request{Tool: "work", Session: "s"})
+			r.start(r.Context(), driver.Request{Tool: "work", Session: "s"})
 		}
-		r.fails(host.Request{Tool: "echo", Session: "s"}, errdefs.QueueFull)
-		r.must(host.Request{Tool: "echo"}) // needn't wait
+		r.fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.QueueFull)
+		r.must(driver.Request{Tool: "echo"}) // needn't wait
 	})
 }
 
@@ -255,20 +256,20 @@ func TestCallUnderAnExpiredIDOpensANewSession(t *testing.T) {
 	s := newSpy()
 	change := func(c *host.Config, _ *hosttest.Launcher) { c.Registry, c.SessionTTL = s, time.Minute }
 	inBubble(t, change, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		first, _ := s.Session(r.Context(), "s")
 		time.Sleep(time.Minute)
-		r.must(host.Request{Tool: "echo", Session: "s"}) // exactly its time, and renewed
-		if _, err := s.SetState(r.Context(), "s", first.Epoch, host.StateChange{Key: "k", Value: []byte("old")}); err != nil {
+		r.must(driver.Request{Tool: "echo", Session: "s"}) // exactly its time, and renewed
+		if _, err := s.SetState(r.Context(), "s", first.Epoch, driver.StateChange{Key: "k", Value: []byte("old")}); err != nil {
 			r.Fatal(err)
 		}
 		time.Sleep(time.Minute + time.Nanosecond)
 		for range 2 {
-			r.wantRan(r.fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionExpired), false)
+			r.wantRan(r.fails(driver.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionExpired), false)
 		}
 		time.Sleep(time.Hour)
-		r.fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionExpired)
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.fails(driver.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionExpired)
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		again, err := s.Session(r.Context(), "s")
 		state, _ := s.State(r.Context(), "s")
 		if err != nil || again.Epoch <= first.Epoch || len(state) != 0 {
@@ -277,16 +278,16 @@ func TestCallUnderAnExpiredIDOpensANewSession(t *testing.T) {
 		if err := r.CloseSession(r.Context(), "s"); err != nil {
 			r.Error(err)
 		}
-		r.fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
+		r.fails(driver.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
 	})
 }
 
 func TestRunningCallKeepsItsSessionAlive(t *testing.T) {
 	change := func(c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = 5 * time.Second }
 	inBubble(t, change, func(r *rig) {
-		r.must(host.Request{Tool: "busy", Session: "s"}) // ten seconds
+		r.must(driver.Request{Tool: "busy", Session: "s"}) // ten seconds
 		time.Sleep(5 * time.Second)
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 	})
 }
 
@@ -295,15 +296,15 @@ func TestUnusedSessionsAreSwept(t *testing.T) {
 	change := func(c *host.Config, _ *hosttest.Launcher) { c.Registry, c.SessionTTL = s, 40*time.Second }
 	inBubble(t, change, func(r *rig) {
 		for i := range 300 {
-			r.must(host.Request{Tool: "echo", Session: host.SessionID(fmt.Sprint("s", i))})
+			r.must(driver.Request{Tool: "echo", Session: driver.SessionID(fmt.Sprint("s", i))})
 		}
 		s.failing(errdefs.New(errdefs.NoQuorum, "no leader"))
 		time.Sleep(time.Minute)
 		if n := r.Status().Sessions; n != 300 {
 			r.Errorf("%d sessions are in use while the registry can't be told, want 300", n)
 		}
-		r.fails(host.Request{Tool: "echo", Session: "s7", MustExist: true}, errdefs.SessionExpired)
-		r.fails(host.Request{Tool: "echo", Session: "s7"}, errdefs.NoQuorum)
+		r.fails(driver.Request{Tool: "echo", Session: "s7", MustExist: true}, errdefs.SessionExpired)
+		r.fails(driver.Request{Tool: "echo", Session: "s7"}, errdefs.NoQuorum)
 		s.failing(nil)
 		time.Sleep(time.Minute)
 		list, _ := r.Sessions(r.Context())
@@ -321,44 +322,44 @@ func TestUnusedSessionsAreSwept(t *testing.T) {
 func TestSessionWithoutATimeToLiveStays(t *testing.T) {
 	change := func(c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = -1 }
 	inBubble(t, change, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		time.Sleep(7 * 24 * time.Hour)
-		r.must(host.Request{Tool: "echo", Session: "s", MustExist: true})
+		r.must(driver.Request{Tool: "echo", Session: "s", MustExist: true})
 	})
 }
 
 func TestTooManySessionsAreRefused(t *testing.T) {
 	change := func(c *host.Config, _ *hosttest.Launcher) { c.MaxSessions = 2 }
 	inBubble(t, change, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "a"})
-		r.must(host.Request{Tool: "echo", Session: "b"})
-		r.wantRan(r.fails(host.Request{Tool: "echo", Session: "c"}, errdefs.SessionQuota), false)
+		r.must(driver.Request{Tool: "echo", Session: "a"})
+		r.must(driver.Request{Tool: "echo", Session: "b"})
+		r.wantRan(r.fails(driver.Request{Tool: "echo", Session: "c"}, errdefs.SessionQuota), false)
 		if err := r.CloseSession(r.Context(), "a"); err != nil {
 			r.Error(err)
 		}
-		r.must(host.Request{Tool: "echo", Session: "c"})
+		r.must(driver.Request{Tool: "echo", Session: "c"})
 	})
 }
 
 func TestClosedSessionMayBeOpenedAgain(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		if err := errors.Join(r.CloseSession(r.Context(), "s"), r.CloseSession(r.Context(), "s"), r.CloseSession(r.Context(), "never")); err != nil {
 			r.Error(err)
 		}
-		r.fails(host.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.fails(driver.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 	})
 }
 
 func TestCloseWaitsForEarlierCallsAndLaterOnesOpenAnew(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
-		running := r.start(r.Context(), host.Request{Tool: "work", Session: "s"})
+		running := r.start(r.Context(), driver.Request{Tool: "work", Session: "s"})
 		closed := make(chan error, 1)
 		go func() { closed <- r.CloseSession(r.Context(), "s") }()
 		synctest.Wait()
-		later := r.start(r.Context(), host.Request{Tool: "echo", Session: "s"})
+		later := r.start(r.Context(), driver.Request{Tool: "echo", Session: "s"})
 		if err := errors.Join(<-running, <-closed, <-later); err != nil {
 			r.Error(err)
 		}
@@ -372,26 +373,26 @@ func TestCloseWaitsForEarlierCallsAndLaterOnesOpenAnew(t *testing.T) {
 func TestFailedOpeningLeavesNoSession(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 		s.failing(errdefs.New(errdefs.NoQuorum, "no leader"))
-		r.wantRan(r.fails(host.Request{Tool: "echo", Session: "s"}, errdefs.NoQuorum), false)
+		r.wantRan(r.fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.NoQuorum), false)
 		if st := r.Status(); st.Sessions != 0 || r.settled().Busy != 0 {
 			r.Errorf("status %+v", st)
 		}
 		s.failing(nil)
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 	})
 }
 
 func TestSessionThatTheRegistryKnowsIsTakenOver(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
-		r.must(host.Request{Tool: "echo"})
-		_, err := s.MemoryRegistry.OpenSession(t.Context(), host.Session{ID: "s", Pool: "ml", Home: "gone-1", TTL: time.Hour})
+		r.must(driver.Request{Tool: "echo"})
+		_, err := s.MemoryRegistry.OpenSession(t.Context(), driver.Session{ID: "s", Pool: "ml", Home: "gone-1", TTL: time.Hour})
 		if err != nil {
 			r.Fatal(err)
 		}
-		c := r.open(host.Request{Tool: "echo", Session: "s", MustExist: true})
+		c := r.open(driver.Request{Tool: "echo", Session: "s", MustExist: true})
 		_, _ = c.Recv(r.Context())
 		r.wantAsked(s, map[string]int{"read": 1, "bind": 1})
 		if list, _ := r.Sessions(r.Context()); list[0].Home != c.Worker() {
@@ -402,23 +403,23 @@ func TestSessionThatTheRegistryKnowsIsTakenOver(t *testing.T) {
 
 func TestMemoryRegistryKeepsTheContract(t *testing.T) {
 	t.Parallel()
-	hosttest.TestRegistry(t, func(*testing.T) host.Registry { return host.NewMemoryRegistry(0) })
-	hosttest.TestStateRegistry(t, func(*testing.T) hosttest.SessionsWithState { return host.NewMemoryRegistry(0) })
-	hosttest.TestProcessRegistry(t, func(*testing.T) host.ProcessRegistry { return host.NewMemoryRegistry(0) })
+	hosttest.TestRegistry(t, func(*testing.T) driver.Registry { return driver.NewMemoryRegistry(0) })
+	hosttest.TestStateRegistry(t, func(*testing.T) hosttest.SessionsWithState { return driver.NewMemoryRegistry(0) })
+	hosttest.TestProcessRegistry(t, func(*testing.T) driver.ProcessRegistry { return driver.NewMemoryRegistry(0) })
 }
 
 func TestMemoryRegistryForgetsTheOldestThatExpired(t *testing.T) {
 	t.Parallel()
-	r := host.NewMemoryRegistry(2)
-	for _, id := range []host.SessionID{"a", "b", "c"} {
-		if _, err := r.OpenSession(t.Context(), host.Session{ID: id}); err != nil {
+	r := driver.NewMemoryRegistry(2)
+	for _, id := range []driver.SessionID{"a", "b", "c"} {
+		if _, err := r.OpenSession(t.Context(), driver.Session{ID: id}); err != nil {
 			t.Fatal(err)
 		}
 		if err := r.CloseSession(t.Context(), id, true); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for id, want := range map[host.SessionID]errdefs.Reason{"a": errdefs.SessionNotFound, "b": errdefs.SessionExpired, "c": errdefs.SessionExpired} {
+	for id, want := range map[driver.SessionID]errdefs.Reason{"a": errdefs.SessionNotFound, "b": errdefs.SessionExpired, "c": errdefs.SessionExpired} {
 		if _, err := r.Session(t.Context(), id); errdefs.ReasonOf(err) != want {
 			t.Errorf("%s: %v, want %s", id, err, want)
 		}
@@ -427,11 +428,11 @@ func TestMemoryRegistryForgetsTheOldestThatExpired(t *testing.T) {
 
 func TestMemoryRegistryRefusesMoreThanItsLimit(t *testing.T) {
 	t.Parallel()
-	r := host.NewMemoryRegistry(1)
-	if _, err := r.OpenSession(t.Context(), host.Session{ID: "a"}); err != nil {
+	r := driver.NewMemoryRegistry(1)
+	if _, err := r.OpenSession(t.Context(), driver.Session{ID: "a"}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.OpenSession(t.Context(), host.Session{ID: "b"}); errdefs.ReasonOf(err) != errdefs.SessionQuota {
+	if _, err := r.OpenSession(t.Context(), driver.Session{ID: "b"}); errdefs.ReasonOf(err) != errdefs.SessionQuota {
 		t.Errorf("got %v", err)
 	}
 }
@@ -444,9 +445,9 @@ func TestSessionsHaveTheirHomesSpreadOverTheWorkers(t *testing.T) {
 			r.Fatalf("%d workers are ready", p.Ready)
 		}
 		for i := range 9 {
-			r.must(host.Request{Tool: "echo"}) // without a session: it may go where it likes
-			synctest.Wait()                    // its slot is free
-			r.must(host.Request{Tool: "echo", Session: host.SessionID(fmt.Sprint("s-", i))})
+			r.must(driver.Request{Tool: "echo"}) // without a session: it may go where it likes
+			synctest.Wait()                      // its slot is free
+			r.must(driver.Request{Tool: "echo", Session: driver.SessionID(fmt.Sprint("s-", i))})
 			synctest.Wait()
 		}
 		for _, w := range r.Workers("") {

@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestSessionShowsItsCallsItsLastUseAndItsState(t *testing.T) {
 	change := func(c *host.Config, _ *hosttest.Launcher) {
-		c.Registry, c.Pools[0].SessionTTL = host.NewMemoryRegistry(0), time.Minute
+		c.Registry, c.Pools[0].SessionTTL = driver.NewMemoryRegistry(0), time.Minute
 	}
 	inBubble(t, change, func(r *rig) {
 		details := func() host.SessionDetails {
@@ -22,8 +23,8 @@ func TestSessionShowsItsCallsItsLastUseAndItsState(t *testing.T) {
 			}
 			return d
 		}
-		running := r.start(r.Context(), host.Request{Tool: "work", Session: "s"})
-		waiting := r.start(r.Context(), host.Request{Tool: "echo", Session: "s"})
+		running := r.start(r.Context(), driver.Request{Tool: "work", Session: "s"})
+		waiting := r.start(r.Context(), driver.Request{Tool: "echo", Session: "s"})
 		if u := details().Use; u.Running != 1 || u.Waiting != 1 || !u.UsedAt.Equal(time.Now()) {
 			r.Errorf("with two calls: %+v", u)
 		}
@@ -35,7 +36,7 @@ func TestSessionShowsItsCallsItsLastUseAndItsState(t *testing.T) {
 		ended := time.Now()
 		time.Sleep(20 * time.Second)
 		d := details()
-		if want := (host.SessionUse{UsedAt: ended, ExpiresAt: ended.Add(time.Minute)}); *d.Use != want || !d.ExpiresAt.Equal(want.ExpiresAt) {
+		if want := (driver.SessionUse{UsedAt: ended, ExpiresAt: ended.Add(time.Minute)}); *d.Use != want || !d.ExpiresAt.Equal(want.ExpiresAt) {
 			r.Errorf("unused: %+v, want %+v", d.Use, want)
 		}
 		if d.Home == "" || d.Node != "n1" || len(d.State) != 0 {
@@ -49,7 +50,7 @@ func TestSessionThatIsNotThereHasNoDetails(t *testing.T) {
 	inBubble(t, change, func(r *rig) {
 		_, err := r.SessionDetails(r.Context(), "s")
 		r.wantReason(err, errdefs.SessionNotFound)
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		time.Sleep(3 * time.Minute)
 		_, err = r.SessionDetails(r.Context(), "s")
 		r.wantReason(err, errdefs.SessionExpired)
@@ -63,7 +64,7 @@ func TestAnyNodeShowsASessionAndItsStateWithoutItsOwnerToo(t *testing.T) {
 		if err != nil {
 			n.Fatal(err)
 		}
-		if _, err = n.members["n1"].SetState(n.Context(), "s", record.Epoch, host.StateChange{Key: "k", Value: []byte("v")}); err != nil {
+		if _, err = n.members["n1"].SetState(n.Context(), "s", record.Epoch, driver.StateChange{Key: "k", Value: []byte("v")}); err != nil {
 			n.Fatal(err)
 		}
 		for _, c := range []struct{ reachable, known bool }{{true, true}, {false, false}} {

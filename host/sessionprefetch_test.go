@@ -69,7 +69,7 @@ func (h *holding) Recall() {
 func (h *holding) configure(c *host.Config, l *hosttest.Launcher) {
 	h.Launcher, c.Launcher = l, h
 	c.Pools[0].Size, c.Pools[0].AutoPrefetch = 1, true
-	l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "note"}, Run: func(_ context.Context, call *hosttest.Call) ([]byte, error) {
+	l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "note"}, Run: func(_ context.Context, call *hosttest.Call) ([]byte, error) {
 		time.Sleep(20 * time.Microsecond)
 		h.mu.Lock()
 		defer h.mu.Unlock()
@@ -80,8 +80,8 @@ func (h *holding) configure(c *host.Config, l *hosttest.Launcher) {
 
 var prefetchedSessions = []string{"a", "b", "c"}
 
-func noteIn(session, text string) host.Request {
-	return host.Request{Tool: "note", Session: host.SessionID(session), Payload: []byte(session + text), Awaited: true, OtherNodes: true}
+func noteIn(session, text string) driver.Request {
+	return driver.Request{Tool: "note", Session: driver.SessionID(session), Payload: []byte(session + text), Awaited: true, OtherNodes: true}
 }
 
 // stall makes short calls until the pool prefetches, and returns when the worker holds a call of each session.
@@ -146,7 +146,7 @@ func TestEndOfASessionCostsTheWorkerOfItsPrefetchedCallNothing(t *testing.T) {
 	for name, end := range map[string]func(*nodes) error{
 		"terminated": func(n *nodes) error { return n.rigs["n1"].TerminateSession(n.Context(), "a") },
 		"gone from the registry": func(n *nodes) error {
-			defer n.rigs["n1"].OwnerChanged(host.OwnerChange{Session: host.Session{ID: "a"}})
+			defer n.rigs["n1"].OwnerChanged(driver.OwnerChange{Session: driver.Session{ID: "a"}})
 			return n.members["n1"].CloseSession(n.Context(), "a", false)
 		},
 	} {

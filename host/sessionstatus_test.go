@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 )
 
@@ -19,10 +20,10 @@ func TestSessionSaysWhenItExpires(t *testing.T) {
 			}
 			return l
 		}
-		r.must(host.Request{Tool: "work", Session: "b"})
+		r.must(driver.Request{Tool: "work", Session: "b"})
 		opened := time.Now()
 		time.Sleep(20 * time.Second)
-		used := r.start(r.Context(), host.Request{Tool: "busy", Session: "a"})
+		used := r.start(r.Context(), driver.Request{Tool: "busy", Session: "a"})
 		time.Sleep(5 * time.Second)
 		all := list("")
 		if len(all) != 2 || all[0].ID != "a" || all[1].ID != "b" || all[0].Home == "" || all[0].Node != "n1" {
@@ -46,7 +47,7 @@ func TestSessionSaysWhenItExpires(t *testing.T) {
 func TestSessionWithoutATimeToLiveNeverExpires(t *testing.T) {
 	change := func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].SessionTTL = -1 }
 	inBubble(t, change, func(r *rig) {
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		if l, err := r.SessionStatuses(r.Context(), ""); err != nil || len(l) != 1 || !l[0].ExpiresAt.IsZero() {
 			r.Errorf("%+v, %v", l, err)
 		}

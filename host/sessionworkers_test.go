@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -20,10 +21,10 @@ import (
 
 func perSession(c *host.Config, l *hosttest.Launcher) {
 	c.Pools[0].Settings.PerSession = true
-	l.OnLaunch = func(context.Context, host.Spec, int) error { time.Sleep(50 * time.Millisecond); return nil }
+	l.OnLaunch = func(context.Context, driver.Spec, int) error { time.Sleep(50 * time.Millisecond); return nil }
 }
 
-func perSessionWith(change func(*host.PoolConfig)) func(*host.Config, *hosttest.Launcher) {
+func perSessionWith(change func(*pool.Config)) func(*host.Config, *hosttest.Launcher) {
 	return func(c *host.Config, l *hosttest.Launcher) {
 		perSession(c, l)
 		change(&c.Pools[0])
@@ -31,7 +32,7 @@ func perSessionWith(change func(*host.PoolConfig)) func(*host.Config, *hosttest.
 }
 
 // ranOn makes a call, and gives its worker.
-func (r *rig) ranOn(req host.Request) host.WorkerID {
+func (r *rig) ranOn(req driver.Request) driver.WorkerID {
 	r.Helper()
 	req.Tool = "echo"
 	c := r.open(req)
@@ -71,7 +72,7 @@ func TestWorkersOfManySessionsAreStoppedInTurns(t *testing.T) {
 	}
 	inBubble(t, change, func(r *rig) {
 		for i := range sessions {
-			r.ranOn(host.Request{Session: host.SessionID(fmt.Sprint("s", i))})
+			r.ranOn(driver.Request{Session: driver.SessionID(fmt.Sprint("s", i))})
 		}
 	})
 	if most != 32 || stopped < sessions {
@@ -89,7 +90,7 @@ func TestCallsWaitForWorkersThatAreSlowToStop(t *testing.T) {
 	inBubble(t, change, func(r *rig) {
 		most := 0
 		for range 300 {
-			r.ranOn(host.Request{})
+			r.ranOn(driver.Request{})
 			most = max(most, len(r.launcher.Live()))
 		}
 		if most > bound+stopsAtOnce+waiting {
@@ -102,12 +103,12 @@ func TestCallsWaitForWorkersThatAreSlowToStop(t *testing.T) {
 func TestSessionHasAWorkerOfItsOwnUntilItEnds(t *testing.T) {
 	inBubble(t, perSession, func(r *rig) {
 		r.ready()
-		var ann host.WorkerID
-		if took := timed(func() { ann = r.ranOn(host.Request{Session: "ann"}) }); took > 0 {
+		var ann driver.WorkerID
+		if took := timed(func() { ann = r.ranOn(driver.Request{Session: "ann"}) }); took > 0 {
 			r.Errorf("the first call took %s, although a worker waited for it", took)
 		}
-		bob, plain := r.ranOn(host.Request{Session: "bob"}), r.ranOn(host.Request{})
-		again := r.ranOn(host.Request{Session: "ann", Affinity: host.AffinityHint})
+		bob, plain := r.ranOn(driver.Request{Session: "bob"}), r.ranOn(driver.Request{})
+		again := r.ranOn(driver.Request{Session: "ann", Affinity: driver.AffinityHint})
 		if ann == bob || plain == ann || plain == bob || again != ann {
 			r.Errorf("ann on %s and %s, bob on %s, no session on %s", ann, again, bob, plain)
 		}
@@ -115,7 +116,7 @@ func TestSessionHasAWorkerOfItsOwnUntilItEnds(t *testing.T) {
 		if err := r.CloseSession(r.Context(), "ann"); err != nil {
 			r.Fatal(err)
 		}
-		if next := r.ranOn(host.Request{Session: "ann"}); next == ann {
+		if next := r.ranOn(driver.Request{Session: "ann"}); next == ann {
 			r.Error("a new session has the worker of a closed one")
 		}
 		r.wantLive(4)
@@ -123,14 +124,14 @@ func TestSessionHasAWorkerOfItsOwnUntilItEnds(t *testing.T) {
 }
 
 func TestCrashesOfSessionsCountForNeitherBreakerNorBackoff(t *testing.T) {
-	inBubble(t, perSessionWith(func(p *host.PoolConfig) { p.Barrier.Taint = time.Hour }), func(r *rig) {
-		neighbour := r.ranOn(host.Request{Session: "bob"})
+	inBubble(t, perSessionWith(func(p *pool.Config) { p.Barrier.Taint = time.Hour }), func(r *rig) {
+		neighbour := r.ranOn(driver.Request{Session: "bob"})
 		took := timed(func() {
 			for i := range 100 {
-				r.fails(host.Request{Tool: "crash", Session: []host.SessionID{"ann", ""}[i%2]}, errdefs.WorkerCrashed)
+				r.fails(driver.Request{Tool: "crash", Session: []driver.SessionID{"ann", ""}[i%2]}, errdefs.WorkerCrashed)
 			}
 		})
-		if took > 100*50*time.Millisecond || r.ranOn(host.Request{Session: "bob"}) != neighbour {
+		if took > 100*50*time.Millisecond || r.ranOn(driver.Request{Session: "bob"}) != neighbour {
 			r.Errorf("100 crashes took %s, or cost the neighbour its worker", took)
 		}
 		r.wantLive(3)
@@ -138,27 +139,27 @@ func TestCrashesOfSessionsCountForNeitherBreakerNorBackoff(t *testing.T) {
 }
 
 func TestSessionWorkersAreBoundedByPoolAndCaller(t *testing.T) {
-	inBubble(t, perSessionWith(func(p *host.PoolConfig) { p.SessionWorkers = pool.SessionWorkers{Max: 5, MaxPerCaller: 3} }), func(r *rig) {
+	inBubble(t, perSessionWith(func(p *pool.Config) { p.SessionWorkers = pool.SessionWorkers{Max: 5, MaxPerCaller: 3} }), func(r *rig) {
 		r.ready()
 		var burst []<-chan error
 		for i := range 10 {
-			burst = append(burst, r.start(r.Context(), host.Request{Tool: "echo", Session: host.SessionID(fmt.Sprint("a", i)), Caller: "a"}))
+			burst = append(burst, r.start(r.Context(), driver.Request{Tool: "echo", Session: driver.SessionID(fmt.Sprint("a", i)), Caller: "a"}))
 		}
 		for i, ended := range burst {
 			if err := <-ended; i >= 3 {
 				r.wantReason(err, errdefs.SessionQuota)
 			}
 		}
-		r.ranOn(host.Request{Session: "b1", Caller: "b"})
-		r.ranOn(host.Request{Session: "b2", Caller: "b"})
-		if e := r.fails(host.Request{Tool: "echo"}, errdefs.SessionQuota); e.MayHaveRun || !strings.HasSuffix(e.Hint, "max_session_workers") {
+		r.ranOn(driver.Request{Session: "b1", Caller: "b"})
+		r.ranOn(driver.Request{Session: "b2", Caller: "b"})
+		if e := r.fails(driver.Request{Tool: "echo"}, errdefs.SessionQuota); e.MayHaveRun || !strings.HasSuffix(e.Hint, "max_session_workers") {
 			r.Errorf("%+v", e)
 		}
-		r.ranOn(host.Request{Session: "a0", Caller: "a"})
+		r.ranOn(driver.Request{Session: "a0", Caller: "a"})
 		if err := r.CloseSession(r.Context(), "a0"); err != nil {
 			r.Fatal(err)
 		}
-		r.ranOn(host.Request{Session: "a9", Caller: "a"})
+		r.ranOn(driver.Request{Session: "a9", Caller: "a"})
 		r.wantLive(7)
 		if n := len(r.sessionsOf()); n != 5 {
 			r.Errorf("%d sessions are recorded", n)
@@ -167,10 +168,10 @@ func TestSessionWorkersAreBoundedByPoolAndCaller(t *testing.T) {
 }
 
 func TestBurstOfSessionsOutlastsTheQueueTimeout(t *testing.T) {
-	inBubble(t, perSessionWith(func(p *host.PoolConfig) { p.QueueTimeout = 100 * time.Millisecond }), func(r *rig) {
+	inBubble(t, perSessionWith(func(p *pool.Config) { p.QueueTimeout = 100 * time.Millisecond }), func(r *rig) {
 		var calls sync.WaitGroup
 		for i := range 200 {
-			calls.Go(func() { r.must(host.Request{Tool: "echo", Session: host.SessionID(fmt.Sprint(i))}) })
+			calls.Go(func() { r.must(driver.Request{Tool: "echo", Session: driver.SessionID(fmt.Sprint(i))}) })
 		}
 		calls.Wait()
 		r.wantLive(202)
@@ -178,18 +179,18 @@ func TestBurstOfSessionsOutlastsTheQueueTimeout(t *testing.T) {
 }
 
 func TestReloadAndRecyclingSpareTheWorkersOfSessions(t *testing.T) {
-	inBubble(t, perSessionWith(func(p *host.PoolConfig) { p.Recycle = host.Recycle{MaxAge: 7 * time.Second, MaxCalls: 1} }), func(r *rig) {
-		ann := r.ranOn(host.Request{Session: "ann"})
+	inBubble(t, perSessionWith(func(p *pool.Config) { p.Recycle = pool.Recycle{MaxAge: 7 * time.Second, MaxCalls: 1} }), func(r *rig) {
+		ann := r.ranOn(driver.Request{Session: "ann"})
 		r.wantLive(3)
 		before := r.launcher.Live()
 		if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); err != nil {
 			r.Fatal(err)
 		}
-		bob := r.ranOn(host.Request{Session: "bob"})
-		if r.ranOn(host.Request{Session: "ann"}) != ann || slices.Contains(before, r.launcher.Worker(bob)) {
+		bob := r.ranOn(driver.Request{Session: "bob"})
+		if r.ranOn(driver.Request{Session: "ann"}) != ann || slices.Contains(before, r.launcher.Worker(bob)) {
 			r.Error("ann has lost her worker, or bob has one from before the reload")
 		}
-		if err := r.DrainWorker(r.Context(), ann); err != nil || r.ranOn(host.Request{Session: "ann"}) == ann {
+		if err := r.DrainWorker(r.Context(), ann); err != nil || r.ranOn(driver.Request{Session: "ann"}) == ann {
 			r.Errorf("a drain of ann's worker: %v", err)
 		}
 	})
@@ -197,20 +198,20 @@ func TestReloadAndRecyclingSpareTheWorkersOfSessions(t *testing.T) {
 
 func TestOtherSettingsReachTheWorkersOfSessionsOnceTheyStart(t *testing.T) {
 	inBubble(t, perSession, func(r *rig) {
-		r.launcher.OnLaunch = func(_ context.Context, spec host.Spec, _ int) error {
+		r.launcher.OnLaunch = func(_ context.Context, spec driver.Spec, _ int) error {
 			if spec.Settings.Sandbox == "wrong" {
 				return errdefs.New(errdefs.StartFailed, "no such sandbox")
 			}
 			return nil
 		}
 		sandbox := func(policy string) *hosttest.Worker {
-			if _, err := r.Reconfigure(r.Context(), mlWith(host.WorkerSettings{PerSession: true, Sandbox: policy})); err != nil {
+			if _, err := r.Reconfigure(r.Context(), mlWith(driver.WorkerSettings{PerSession: true, Sandbox: policy})); err != nil {
 				r.Fatal(err)
 			}
 			r.wantNoDrain()
-			return r.launcher.Worker(r.ranOn(host.Request{Session: "ann"}))
+			return r.launcher.Worker(r.ranOn(driver.Request{Session: "ann"}))
 		}
-		first := r.launcher.Worker(r.ranOn(host.Request{Session: "ann"}))
+		first := r.launcher.Worker(r.ranOn(driver.Request{Session: "ann"}))
 		if sandbox("wrong") != first {
 			r.Error("a change that has failed costs the session its worker")
 		}
@@ -231,18 +232,18 @@ func (r *rig) wantNoDrain() {
 func TestNextHostGivesASurvivorToItsOwnSessionAlone(t *testing.T) {
 	s := newSpy()
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { withRegistry(s)(c, l); perSession(c, l) }, func(r *rig) {
-		homes := map[host.SessionID]host.WorkerID{}
-		for _, id := range []host.SessionID{"a", "b", "c"} {
-			homes[id] = r.ranOn(host.Request{Session: id})
+		homes := map[driver.SessionID]driver.WorkerID{}
+		for _, id := range []driver.SessionID{"a", "b", "c"} {
+			homes[id] = r.ranOn(driver.Request{Session: id})
 		}
 		r.wantLive(5)
 		next := r.restart(s, perSession)
-		if w := next.ranOn(host.Request{Session: "d"}); r.launcher.Worker(w) != nil {
+		if w := next.ranOn(driver.Request{Session: "d"}); r.launcher.Worker(w) != nil {
 			r.Errorf("a new session has the survivor %s", w)
 		}
 		next.wantLive(6)
 		for id, home := range homes {
-			if now := next.ranOn(host.Request{Session: id}); now != home {
+			if now := next.ranOn(driver.Request{Session: id}); now != home {
 				r.Errorf("session %s is on %s, and was on %s", id, now, home)
 			}
 		}
@@ -259,7 +260,7 @@ func TestNoWorkerServesTwoSessionsWhateverHappens(t *testing.T) {
 			c.Pools[0].Spares, c.Pools[0].Recycle.MaxAge = int(seed%2), time.Second
 			l.Slots = 1 + int(seed%3)
 			l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){"session_close": takes(10 * time.Millisecond)}
-			l.OnStart = func(w *hosttest.Worker, inv host.Invocation) error {
+			l.OnStart = func(w *hosttest.Worker, inv driver.Invocation) error {
 				mu.Lock()
 				defer mu.Unlock()
 				owner := "session " + string(inv.Session)
@@ -296,8 +297,8 @@ func TestNoWorkerServesTwoSessionsWhateverHappens(t *testing.T) {
 // actAtRandom makes calls, and closes, crashes and reloads beside them.
 func (r *rig) actAtRandom(dice *rand.Rand) {
 	for range 40 {
-		id := host.SessionID([]string{"", "a", "b", "c", "d"}[dice.IntN(5)])
-		req := host.Request{Tool: "short", Session: id, Concurrent: id == "d"}
+		id := driver.SessionID([]string{"", "a", "b", "c", "d"}[dice.IntN(5)])
+		req := driver.Request{Tool: "short", Session: id, Concurrent: id == "d"}
 		switch n := dice.IntN(12); {
 		case n == 0 && id != "":
 			_ = r.CloseSession(r.Context(), id)
@@ -317,17 +318,17 @@ func (r *rig) actAtRandom(dice *rand.Rand) {
 }
 
 // mlWith is the pool of these tests with some settings.
-func mlWith(settings host.WorkerSettings) []host.PoolConfig {
-	return []host.PoolConfig{{Name: "ml", Command: host.Command{Path: "fake", Adapter: "fake.py"}, Size: 2, Settings: settings}}
+func mlWith(settings driver.WorkerSettings) []pool.Config {
+	return []pool.Config{{Name: "ml", Command: driver.Command{Path: "fake", Adapter: "fake.py"}, Size: 2, Settings: settings}}
 }
 
 func TestChangeThatFailsHalfwayLeavesNoWorkerThatIsolatesLess(t *testing.T) {
-	strict := host.WorkerSettings{PerSession: true, Sandbox: "{}"}
-	inBubble(t, perSessionWith(func(p *host.PoolConfig) { p.Settings, p.HostTools = strict, []string{} }), func(r *rig) {
+	strict := driver.WorkerSettings{PerSession: true, Sandbox: "{}"}
+	inBubble(t, perSessionWith(func(p *pool.Config) { p.Settings, p.HostTools = strict, []string{} }), func(r *rig) {
 		r.ready()
 		r.offerAll(says("ok"), "secret")
 		shared := 0
-		r.launcher.OnLaunch = func(_ context.Context, spec host.Spec, _ int) error {
+		r.launcher.OnLaunch = func(_ context.Context, spec driver.Spec, _ int) error {
 			if !spec.Settings.PerSession {
 				shared++
 			}
@@ -336,11 +337,11 @@ func TestChangeThatFailsHalfwayLeavesNoWorkerThatIsolatesLess(t *testing.T) {
 			}
 			return nil
 		}
-		if changes, err := r.Reconfigure(r.Context(), mlWith(host.WorkerSettings{})); err != nil || changes[0].Err == nil {
+		if changes, err := r.Reconfigure(r.Context(), mlWith(driver.WorkerSettings{})); err != nil || changes[0].Err == nil {
 			r.Fatalf("%+v, %v", changes, err)
 		}
 		for i := range 4 {
-			w := r.launcher.Worker(r.ranOn(host.Request{Session: host.SessionID(fmt.Sprint(i))}))
+			w := r.launcher.Worker(r.ranOn(driver.Request{Session: driver.SessionID(fmt.Sprint(i))}))
 			if got := w.Spec.Settings; !got.PerSession || got.Sandbox == "" {
 				r.Errorf("a session runs with %+v", got)
 			}
@@ -352,14 +353,14 @@ func TestChangeThatFailsHalfwayLeavesNoWorkerThatIsolatesLess(t *testing.T) {
 
 func TestNoNewSessionSharesAWorkerWhileTheKnobIsTurnedOn(t *testing.T) {
 	inBubble(t, func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnLaunch = func(context.Context, host.Spec, int) error { time.Sleep(10 * time.Second); return nil }
+		l.OnLaunch = func(context.Context, driver.Spec, int) error { time.Sleep(10 * time.Second); return nil }
 	}, func(r *rig) {
 		r.ready()
 		var change sync.WaitGroup
 		defer change.Wait()
-		change.Go(func() { _, _ = r.Reconfigure(r.Context(), mlWith(host.WorkerSettings{PerSession: true})) })
+		change.Go(func() { _, _ = r.Reconfigure(r.Context(), mlWith(driver.WorkerSettings{PerSession: true})) })
 		synctest.Wait()
-		if w := r.launcher.Worker(r.ranOn(host.Request{Session: "ann"})); !w.Spec.Settings.PerSession {
+		if w := r.launcher.Worker(r.ranOn(driver.Request{Session: "ann"})); !w.Spec.Settings.PerSession {
 			r.Error("a new session has a shared worker")
 		}
 	})
@@ -367,20 +368,20 @@ func TestNoNewSessionSharesAWorkerWhileTheKnobIsTurnedOn(t *testing.T) {
 
 func TestSurvivorsServeTheirSessionsAndCountAlthoughNoWorkerStarts(t *testing.T) {
 	s := newSpy()
-	bounded := perSessionWith(func(p *host.PoolConfig) { p.SessionWorkers.MaxPerCaller = 1 })
+	bounded := perSessionWith(func(p *pool.Config) { p.SessionWorkers.MaxPerCaller = 1 })
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { withRegistry(s)(c, l); bounded(c, l) }, func(r *rig) {
-		home := r.ranOn(host.Request{Session: "shop/a", Caller: "shop"})
+		home := r.ranOn(driver.Request{Session: "shop/a", Caller: "shop"})
 		next := r.restart(s, func(c *host.Config, l *hosttest.Launcher) {
 			bounded(c, l)
-			l.OnLaunch = func(context.Context, host.Spec, int) error {
+			l.OnLaunch = func(context.Context, driver.Spec, int) error {
 				time.Sleep(time.Second)
 				return errdefs.New(errdefs.StartFailed, "broken")
 			}
 		})
 		time.Sleep(time.Minute)
-		next.fails(host.Request{Tool: "echo", Session: "shop/b", Caller: "shop"}, errdefs.SessionQuota)
-		next.fails(host.Request{Tool: "echo", Session: "new"}, errdefs.NoWorkers)
-		if next.ranOn(host.Request{Session: "shop/a", Caller: "shop"}) != home || next.Room()["ml"] > 0 {
+		next.fails(driver.Request{Tool: "echo", Session: "shop/b", Caller: "shop"}, errdefs.SessionQuota)
+		next.fails(driver.Request{Tool: "echo", Session: "new"}, errdefs.NoWorkers)
+		if next.ranOn(driver.Request{Session: "shop/a", Caller: "shop"}) != home || next.Room()["ml"] > 0 {
 			r.Error("the session has lost its worker, or the node offers room")
 		}
 	})
@@ -392,11 +393,11 @@ func concurrentWithoutAWorker(t *testing.T, isBroken *atomic.Bool, test func(r *
 	var starts atomic.Int64
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		c.Pools[0].Settings.PerSession, c.Pools[0].Size = true, 1
-		l.OnLaunch = func(context.Context, host.Spec, int) error { starts.Add(1); time.Sleep(7 * time.Second); return nil }
+		l.OnLaunch = func(context.Context, driver.Spec, int) error { starts.Add(1); time.Sleep(7 * time.Second); return nil }
 		failStartsWhile(l, isBroken.Load)
 	}
 	inBubble(t, change, func(r *rig) {
-		r.fails(host.Request{Tool: "crash", Session: "ann", Concurrent: true}, errdefs.WorkerCrashed)
+		r.fails(driver.Request{Tool: "crash", Session: "ann", Concurrent: true}, errdefs.WorkerCrashed)
 		time.Sleep(time.Minute)
 		starts.Store(0)
 		test(r, &starts)
@@ -405,14 +406,14 @@ func concurrentWithoutAWorker(t *testing.T, isBroken *atomic.Bool, test func(r *
 
 func TestCallsOfAConcurrentSessionWaitForOneStart(t *testing.T) {
 	concurrentWithoutAWorker(t, new(atomic.Bool), func(r *rig, starts *atomic.Int64) {
-		r.ranOn(host.Request{})
+		r.ranOn(driver.Request{})
 		began := time.Now()
 		impatient, cancel := context.WithTimeout(r.Context(), time.Second)
 		defer cancel()
-		first := r.start(impatient, host.Request{Tool: "echo", Session: "ann"})
+		first := r.start(impatient, driver.Request{Tool: "echo", Session: "ann"})
 		var calls []<-chan error
 		for range 8 {
-			calls = append(calls, r.start(r.Context(), host.Request{Tool: "short", Session: "ann"}))
+			calls = append(calls, r.start(r.Context(), driver.Request{Tool: "short", Session: "ann"}))
 		}
 		r.wantReason(<-first, errdefs.Deadline)
 		for _, ended := range calls {
@@ -430,36 +431,36 @@ func TestCallsOfAConcurrentSessionFailTogetherIfNoWorkerStarts(t *testing.T) {
 	var isBroken atomic.Bool
 	concurrentWithoutAWorker(t, &isBroken, func(r *rig, _ *atomic.Int64) {
 		isBroken.Store(true)
-		r.ranOn(host.Request{})
+		r.ranOn(driver.Request{})
 		var calls []<-chan error
 		for range 8 {
-			calls = append(calls, r.start(r.Context(), host.Request{Tool: "short", Session: "ann"}))
+			calls = append(calls, r.start(r.Context(), driver.Request{Tool: "short", Session: "ann"}))
 		}
 		for _, ended := range calls {
 			r.wantReason(<-ended, errdefs.NoWorkers)
 		}
 		isBroken.Store(false)
 		r.wantLive(1)
-		r.ranOn(host.Request{Session: "ann"})
+		r.ranOn(driver.Request{Session: "ann"})
 	})
 }
 
 func TestCallsOfAConcurrentSessionCountOnceAndStayInItsWorker(t *testing.T) {
-	inBubble(t, perSessionWith(func(p *host.PoolConfig) { p.SessionWorkers.Max = 1 }), func(r *rig) {
-		r.fails(host.Request{Tool: "crash", Session: "ann", Concurrent: true}, errdefs.WorkerCrashed)
+	inBubble(t, perSessionWith(func(p *pool.Config) { p.SessionWorkers.Max = 1 }), func(r *rig) {
+		r.fails(driver.Request{Tool: "crash", Session: "ann", Concurrent: true}, errdefs.WorkerCrashed)
 		var calls sync.WaitGroup
 		for range 6 {
 			calls.Go(func() {
-				if _, err := r.do(r.Context(), host.Request{Tool: "short", Session: "ann"}); err != nil {
+				if _, err := r.do(r.Context(), driver.Request{Tool: "short", Session: "ann"}); err != nil {
 					r.Error(err)
 				}
 			})
 		}
 		calls.Wait()
 		r.offerAll(func(ctx context.Context, _ []byte) ([]byte, error) {
-			return r.do(ctx, host.Request{Tool: "echo", Session: "ann"})
+			return r.do(ctx, driver.Request{Tool: "echo", Session: "ann"})
 		}, "nest")
-		r.fails(host.Request{Tool: "ask", Payload: []byte("nest"), Session: "ann"}, errdefs.CallCycle)
+		r.fails(driver.Request{Tool: "ask", Payload: []byte("nest"), Session: "ann"}, errdefs.CallCycle)
 		if r.Room()["ml"] > 0 {
 			r.Error("a full pool offers room")
 		}

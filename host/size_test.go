@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // scaled gives the first pool a range, and its launches a length.
-func scaled(s host.Scale, launch time.Duration) func(*host.Config, *hosttest.Launcher) {
+func scaled(s pool.Scale, launch time.Duration) func(*host.Config, *hosttest.Launcher) {
 	return func(c *host.Config, l *hosttest.Launcher) {
 		c.Pools[0].Scale = s
 		c.LaunchLimit = 64
@@ -24,19 +26,19 @@ func scaled(s host.Scale, launch time.Duration) func(*host.Config, *hosttest.Lau
 	}
 }
 
-func launchTakes(d time.Duration) func(context.Context, host.Spec, int) error {
-	return func(ctx context.Context, s host.Spec, _ int) error { return slowly(d)(ctx, s) }
+func launchTakes(d time.Duration) func(context.Context, driver.Spec, int) error {
+	return func(ctx context.Context, s driver.Spec, _ int) error { return slowly(d)(ctx, s) }
 }
 
-func (r *rig) hasEvent(kind host.EventKind) bool {
-	return slices.ContainsFunc(r.Status().Pools[0].Events, func(e host.Event) bool { return e.Kind == kind })
+func (r *rig) hasEvent(kind pool.EventKind) bool {
+	return slices.ContainsFunc(r.Status().Pools[0].Events, func(e pool.Event) bool { return e.Kind == kind })
 }
 
 func (r *rig) readyNow() int { return r.settled().Ready }
 
 func TestCallThatFindsNoWorkerMakesThePoolGrowAndSucceeds(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
-		scaled(host.Scale{Max: 4}, 20*time.Second)(c, l) // longer than queue_timeout
+		scaled(pool.Scale{Max: 4}, 20*time.Second)(c, l) // longer than queue_timeout
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
@@ -44,23 +46,23 @@ func TestCallThatFindsNoWorkerMakesThePoolGrowAndSucceeds(t *testing.T) {
 		if s := r.settled(); s.Ready != 0 || s.Size != 0 || len(r.Workers("")) != 0 {
 			r.Fatalf("after two idle minutes: %d of %d workers", s.Ready, s.Size)
 		}
-		took := timed(func() { r.must(host.Request{Tool: "echo"}) })
+		took := timed(func() { r.must(driver.Request{Tool: "echo"}) })
 		if took != 20*time.Second {
 			r.Errorf("the call took %s, want the 20s of the launch", took)
 		}
-		if s := r.settled(); s.Ready != 1 || !r.hasEvent(host.EventPoolGrown) || !r.hasEvent(host.EventPoolShrunk) {
+		if s := r.settled(); s.Ready != 1 || !r.hasEvent(pool.EventPoolGrown) || !r.hasEvent(pool.EventPoolShrunk) {
 			r.Errorf("%d workers, events %+v", s.Ready, s.Events)
 		}
 	})
 }
 
 func TestCallThatFindsNoWorkerIsBoundedByItsDeadline(t *testing.T) {
-	inBubble(t, scaled(host.Scale{Max: 4}, 20*time.Second), func(r *rig) {
+	inBubble(t, scaled(pool.Scale{Max: 4}, 20*time.Second), func(r *rig) {
 		r.ready()
 		time.Sleep(2 * time.Minute)
 		ctx, cancel := context.WithTimeout(r.Context(), 7*time.Second)
 		defer cancel()
-		_, err := r.do(ctx, host.Request{Tool: "echo"})
+		_, err := r.do(ctx, driver.Request{Tool: "echo"})
 		r.wantRan(r.wantReason(err, errdefs.Deadline), false)
 	})
 }
@@ -68,8 +70,8 @@ func TestCallThatFindsNoWorkerIsBoundedByItsDeadline(t *testing.T) {
 func TestCallOfAPoolThatCannotGrowFromZeroSaysWhy(t *testing.T) {
 	broken := atomic.Bool{}
 	change := func(c *host.Config, l *hosttest.Launcher) {
-		scaled(host.Scale{Max: 4}, 0)(c, l)
-		l.OnLaunch = func(context.Context, host.Spec, int) error {
+		scaled(pool.Scale{Max: 4}, 0)(c, l)
+		l.OnLaunch = func(context.Context, driver.Spec, int) error {
 			if broken.Load() {
 				return errdefs.New(errdefs.StartFailed, "no such module")
 			}
@@ -80,22 +82,22 @@ func TestCallOfAPoolThatCannotGrowFromZeroSaysWhy(t *testing.T) {
 		r.ready()
 		time.Sleep(2 * time.Minute)
 		broken.Store(true)
-		took := timed(func() { r.fails(host.Request{Tool: "echo"}, errdefs.NoWorkers) })
+		took := timed(func() { r.fails(driver.Request{Tool: "echo"}, errdefs.NoWorkers) })
 		if took != 5*time.Second {
 			r.Errorf("the call took %s, want queue_timeout", took)
 		}
 		broken.Store(false)
 		time.Sleep(10 * time.Second) // the longest backoff
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 	})
 }
 
 func TestPoolGrowsByDoublingWhileCallsWaitTooLong(t *testing.T) {
-	inBubble(t, scaled(host.Scale{Min: 1, Max: 6, QueueDelay: 50 * time.Millisecond}, time.Second), func(r *rig) {
+	inBubble(t, scaled(pool.Scale{Min: 1, Max: 6, QueueDelay: 50 * time.Millisecond}, time.Second), func(r *rig) {
 		r.ready()
 		var all []<-chan error
 		for range 20 {
-			all = append(all, r.start(r.Context(), host.Request{Tool: "busy"}))
+			all = append(all, r.start(r.Context(), driver.Request{Tool: "busy"}))
 		}
 		sizes := []int{r.settled().Size}
 		for range 80 {
@@ -114,9 +116,9 @@ func TestPoolGrowsByDoublingWhileCallsWaitTooLong(t *testing.T) {
 }
 
 func TestPoolDoesNotGrowForCallsThatWaitBriefly(t *testing.T) {
-	inBubble(t, scaled(host.Scale{Min: 1, Max: 6, QueueDelay: 3 * time.Second}, 0), func(r *rig) {
+	inBubble(t, scaled(pool.Scale{Min: 1, Max: 6, QueueDelay: 3 * time.Second}, 0), func(r *rig) {
 		r.ready()
-		first, second := r.start(r.Context(), host.Request{Tool: "work"}), r.start(r.Context(), host.Request{Tool: "work"})
+		first, second := r.start(r.Context(), driver.Request{Tool: "work"}), r.start(r.Context(), driver.Request{Tool: "work"})
 		for _, done := range []<-chan error{first, second} {
 			if err := <-done; err != nil {
 				r.Error(err)
@@ -129,11 +131,11 @@ func TestPoolDoesNotGrowForCallsThatWaitBriefly(t *testing.T) {
 }
 
 func TestPoolShrinksToWhatItsLoadNeeds(t *testing.T) {
-	inBubble(t, scaled(host.Scale{Min: 1, Max: 8, IdleAfter: 40 * time.Second}, 0), func(r *rig) {
+	inBubble(t, scaled(pool.Scale{Min: 1, Max: 8, IdleAfter: 40 * time.Second}, 0), func(r *rig) {
 		r.ready()
 		var all []<-chan error
 		for range 8 {
-			all = append(all, r.start(r.Context(), host.Request{Tool: "busy"}))
+			all = append(all, r.start(r.Context(), driver.Request{Tool: "busy"}))
 		}
 		for _, done := range all {
 			<-done
@@ -143,7 +145,7 @@ func TestPoolShrinksToWhatItsLoadNeeds(t *testing.T) {
 		}
 		// Two calls at once, which go round all eight.
 		for range 120 {
-			a, b := r.start(r.Context(), host.Request{Tool: "work"}), r.start(r.Context(), host.Request{Tool: "work"})
+			a, b := r.start(r.Context(), driver.Request{Tool: "work"}), r.start(r.Context(), driver.Request{Tool: "work"})
 			if err := <-a; err != nil {
 				r.Error(err)
 			}
@@ -159,12 +161,12 @@ func TestPoolShrinksToWhatItsLoadNeeds(t *testing.T) {
 
 func TestHomeOfASessionIsNotReapedUntilTheSessionExpires(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
-		scaled(host.Scale{Max: 3, IdleAfter: 10 * time.Second}, 0)(c, l)
+		scaled(pool.Scale{Max: 3, IdleAfter: 10 * time.Second}, 0)(c, l)
 		c.Pools[0].SessionTTL = 5 * time.Minute
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
-		c := r.open(host.Request{Tool: "echo", Session: "s"})
+		c := r.open(driver.Request{Tool: "echo", Session: "s"})
 		_, _ = c.Recv(r.Context())
 		time.Sleep(4 * time.Minute)
 		if again := r.inSession("s"); again.Worker() != c.Worker() {
@@ -188,7 +190,7 @@ func (r *rig) storm(callers int, tool string) (stop func() (int, []error)) {
 	for range callers {
 		group.Go(func() {
 			for !over.Load() {
-				_, err := r.do(r.Context(), host.Request{Tool: tool})
+				_, err := r.do(r.Context(), driver.Request{Tool: tool})
 				if calls.Add(1); err != nil {
 					mu.Lock()
 					failed = append(failed, err)
@@ -219,7 +221,7 @@ func TestRecyclingByCallsFailsNoCallAndLeavesNoGap(t *testing.T) {
 		c.Pools[0].Size = 4
 		c.Pools[0].Recycle.MaxCalls = 10
 		l.OnLaunch = launchTakes(700 * time.Millisecond)
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "quick"}, Run: takes(30 * time.Millisecond)})
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "quick"}, Run: takes(30 * time.Millisecond)})
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
@@ -232,7 +234,7 @@ func TestRecyclingByCallsFailsNoCallAndLeavesNoGap(t *testing.T) {
 		if len(failed) > 0 {
 			r.Errorf("%d of %d calls failed, such as: %v", len(failed), calls, failed[0])
 		}
-		if n := r.launcher.Launches(); n < 20 || !r.hasEvent(host.EventWorkerRecycled) {
+		if n := r.launcher.Launches(); n < 20 || !r.hasEvent(pool.EventWorkerRecycled) {
 			r.Errorf("%d workers in 20s: they aren't recycled", n)
 		}
 		time.Sleep(time.Minute)
@@ -250,7 +252,7 @@ func TestRecyclingByCallsFailsNoCallAndLeavesNoGap(t *testing.T) {
 func TestWorkersAreRecycledByAgeNotAllAtOnce(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		c.Pools[0].Size = 8
-		c.Pools[0].Recycle = host.Recycle{MaxAge: time.Hour, Jitter: 0.5}
+		c.Pools[0].Recycle = pool.Recycle{MaxAge: time.Hour, Jitter: 0.5}
 		l.OnLaunch = launchTakes(time.Second)
 	}
 	inBubble(t, change, func(r *rig) {
@@ -276,7 +278,7 @@ func TestWorkerOverItsMemoryIsReplacedAndItsCallsHaveAGrace(t *testing.T) {
 	var fat atomic.Pointer[hosttest.Worker]
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		c.CallTimeout = time.Hour
-		c.Pools[0].Recycle = host.Recycle{MaxMemory: 1 << 30, MemoryGrace: 15 * time.Second}
+		c.Pools[0].Recycle = pool.Recycle{MaxMemory: 1 << 30, MemoryGrace: 15 * time.Second}
 		l.Weigh = func(w *hosttest.Worker) uint64 {
 			if w == fat.Load() {
 				return 2 << 30
@@ -286,12 +288,12 @@ func TestWorkerOverItsMemoryIsReplacedAndItsCallsHaveAGrace(t *testing.T) {
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
-		ended := r.start(r.Context(), host.Request{Tool: "busy"})
+		ended := r.start(r.Context(), driver.Request{Tool: "busy"})
 		var first []*hosttest.Worker // the busy one, then the other
 		for _, w := range r.Workers("") {
 			first = slices.Insert(first, len(first)*(1-w.Busy), r.launcher.Worker(w.ID))
 		}
-		cut := r.start(r.Context(), host.Request{Tool: "stuck"})
+		cut := r.start(r.Context(), driver.Request{Tool: "stuck"})
 		fat.Store(first[0])
 		if err := <-ended; err != nil {
 			r.Errorf("a call that ends within the grace: %v", err)
@@ -317,7 +319,7 @@ func TestFastLeakIsSeenBeforeItIsFarAboveTheLimit(t *testing.T) {
 	var since time.Time
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		c.Pools[0].Size = 1
-		c.Pools[0].Recycle = host.Recycle{MaxMemory: 1 << 30}
+		c.Pools[0].Recycle = pool.Recycle{MaxMemory: 1 << 30}
 		l.Weigh = func(w *hosttest.Worker) uint64 {
 			if w != leaks.Load() {
 				return 1 << 20
@@ -341,13 +343,13 @@ func TestFastLeakIsSeenBeforeItIsFarAboveTheLimit(t *testing.T) {
 func TestPinnedWorkerIsNotRecycledBeforeTwiceItsAge(t *testing.T) {
 	change := func(c *host.Config, _ *hosttest.Launcher) {
 		c.Pools[0].Size = 1
-		c.Pools[0].Affinity = host.AffinityStrictQueue
+		c.Pools[0].Affinity = driver.AffinityStrictQueue
 		c.Pools[0].SessionTTL = -1
-		c.Pools[0].Recycle = host.Recycle{MaxAge: time.Hour, Jitter: -1}
+		c.Pools[0].Recycle = pool.Recycle{MaxAge: time.Hour, Jitter: -1}
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "echo", Session: "s"})
+		r.must(driver.Request{Tool: "echo", Session: "s"})
 		time.Sleep(110 * time.Minute)
 		if n := r.launcher.Launches(); n != 1 {
 			r.Errorf("%d launches, want 1: a session is pinned to the worker", n)
@@ -364,8 +366,8 @@ func TestFailingPoolDoesNotHoldUpAHealthyOne(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		c.LaunchLimit = 2
 		c.Pools[0].Size = 1
-		c.Pools = append(c.Pools, host.PoolConfig{Name: "sick", Command: host.Command{Path: "fake"}, Size: 50})
-		l.OnLaunch = func(ctx context.Context, s host.Spec, _ int) error {
+		c.Pools = append(c.Pools, pool.Config{Name: "sick", Command: driver.Command{Path: "fake"}, Size: 50})
+		l.OnLaunch = func(ctx context.Context, s driver.Spec, _ int) error {
 			if s.Pool == "ml" {
 				launched.Store(time.Now().UnixNano())
 				return nil
@@ -407,7 +409,7 @@ func TestWorkersStartInBatches(t *testing.T) {
 		t0 = time.Now()
 		c.LaunchLimit = 100
 		c.Pools[0].Size, c.Pools[0].StartBatch, c.Pools[0].StartDelay = 7, 3, 500*time.Millisecond
-		l.OnLaunch = func(ctx context.Context, s host.Spec, _ int) error {
+		l.OnLaunch = func(ctx context.Context, s driver.Spec, _ int) error {
 			mu.Lock()
 			at = append(at, time.Since(t0))
 			mu.Unlock()
@@ -425,10 +427,10 @@ func TestWorkersStartInBatches(t *testing.T) {
 
 func TestOnePoolCanBeAwaited(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
-		c.Pools = append(c.Pools, host.PoolConfig{Name: "slow", Command: host.Command{Path: "fake"}, Size: 2})
+		c.Pools = append(c.Pools, pool.Config{Name: "slow", Command: driver.Command{Path: "fake"}, Size: 2})
 		c.LaunchLimit = 4
 		var n atomic.Int64
-		l.OnLaunch = func(ctx context.Context, s host.Spec, _ int) error {
+		l.OnLaunch = func(ctx context.Context, s driver.Spec, _ int) error {
 			if s.Pool == "slow" {
 				return slowly(time.Duration(n.Add(1))*10*time.Second)(ctx, s)
 			}
@@ -455,13 +457,13 @@ func TestOnePoolCanBeAwaited(t *testing.T) {
 
 func TestSurvivorsOfAGrownPoolKeepTheirSeats(t *testing.T) {
 	s := newSpy()
-	grown := scaled(host.Scale{Min: 1, Max: 4}, 0)
+	grown := scaled(pool.Scale{Min: 1, Max: 4}, 0)
 	change := func(c *host.Config, l *hosttest.Launcher) { grown(c, l); c.Registry = s }
 	inBubble(t, change, func(r *rig) {
 		r.ready()
 		var all []<-chan error
 		for range 4 {
-			all = append(all, r.start(r.Context(), host.Request{Tool: "busy"}))
+			all = append(all, r.start(r.Context(), driver.Request{Tool: "busy"}))
 		}
 		for _, done := range all {
 			<-done
@@ -485,11 +487,11 @@ func TestShutdownInTheMiddleOfAChangeLeavesNothing(t *testing.T) {
 	for i, begin := range []func(r *rig){
 		func(r *rig) { go func() { _ = r.Reload(r.Context(), "", host.ReloadOptions{}) }() },
 		func(r *rig) { go func() { _ = r.DrainWorker(r.Context(), r.Workers("")[0].ID) }() },
-		func(r *rig) { _ = r.start(r.Context(), host.Request{Tool: "busy"}) },
+		func(r *rig) { _ = r.start(r.Context(), driver.Request{Tool: "busy"}) },
 		func(r *rig) {
 			p := r.config()
 			p.Size = 1
-			go func() { _, _ = r.Reconfigure(r.Context(), []host.PoolConfig{p}) }()
+			go func() { _, _ = r.Reconfigure(r.Context(), []pool.Config{p}) }()
 		},
 	} {
 		for _, after := range []time.Duration{0, time.Second, 2500 * time.Millisecond} {
@@ -513,13 +515,13 @@ func TestShutdownInTheMiddleOfAChangeLeavesNothing(t *testing.T) {
 }
 
 // config is what the rig's first pool was configured with.
-func (r *rig) config() host.PoolConfig {
-	return host.PoolConfig{Name: "ml", Command: host.Command{Path: "fake", Adapter: "fake.py"}, Size: 2}
+func (r *rig) config() pool.Config {
+	return pool.Config{Name: "ml", Command: driver.Command{Path: "fake", Adapter: "fake.py"}, Size: 2}
 }
 
 func TestCallThatComesWhileTheLastWorkerStopsDoesNotWaitForItsEnd(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
-		scaled(host.Scale{Max: 1}, time.Second)(c, l)
+		scaled(pool.Scale{Max: 1}, time.Second)(c, l)
 		l.OnStop = func(*hosttest.Worker) error { time.Sleep(10 * time.Second); return nil }
 	}
 	inBubble(t, change, func(r *rig) {
@@ -527,7 +529,7 @@ func TestCallThatComesWhileTheLastWorkerStopsDoesNotWaitForItsEnd(t *testing.T) 
 		for r.settled().Size > 0 {
 			time.Sleep(time.Second)
 		}
-		if took := timed(func() { r.must(host.Request{Tool: "echo"}) }); took != time.Second {
+		if took := timed(func() { r.must(driver.Request{Tool: "echo"}) }); took != time.Second {
 			r.Errorf("the call took %s, want the second of a launch", took)
 		}
 	})
@@ -535,14 +537,14 @@ func TestCallThatComesWhileTheLastWorkerStopsDoesNotWaitForItsEnd(t *testing.T) 
 
 func TestQueueTimeoutHoldsWhileATaintedSeatIsEmpty(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
-		scaled(host.Scale{Min: 1, Max: 1}, 0)(c, l)
+		scaled(pool.Scale{Min: 1, Max: 1}, 0)(c, l)
 		c.Pools[0].Barrier.Taint = time.Hour
 		c.CallTimeout = 24 * time.Hour
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
-		r.fails(host.Request{Tool: "crash"}, errdefs.WorkerCrashed)
-		if took := timed(func() { r.fails(host.Request{Tool: "echo"}, errdefs.NoWorkers) }); took != 5*time.Second {
+		r.fails(driver.Request{Tool: "crash"}, errdefs.WorkerCrashed)
+		if took := timed(func() { r.fails(driver.Request{Tool: "echo"}, errdefs.NoWorkers) }); took != 5*time.Second {
 			r.Errorf("refused after %s, want queue_timeout", took)
 		}
 	})

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -19,16 +21,16 @@ const startTime = 3 * time.Second
 func withSpare(c *host.Config, l *hosttest.Launcher) {
 	manyDeaths(c, l)
 	c.Pools[0].Spares = 1
-	l.OnLaunch = func(context.Context, host.Spec, int) error { time.Sleep(startTime); return nil }
+	l.OnLaunch = func(context.Context, driver.Spec, int) error { time.Sleep(startTime); return nil }
 }
 
 // standing waits until the pool is as large as it should be, and gives its spare workers.
-func (r *rig) standing() (spare []host.WorkerStatus) {
+func (r *rig) standing() (spare []pool.WorkerStatus) {
 	r.Helper()
 	time.Sleep(3 * startTime)
 	synctest.Wait()
 	for _, w := range r.Workers("ml") {
-		if w.State == host.WorkerSpare {
+		if w.State == pool.WorkerSpare {
 			spare = append(spare, w)
 		}
 	}
@@ -45,9 +47,9 @@ func TestSpareWorkerTakesThePlaceOfADeadOneAtOnce(t *testing.T) {
 			if len(spare) != 1 || spare[0].Calls != 0 || spare[0].Process.PID == 0 {
 				t.Fatalf("spare workers: %+v, want one without calls", spare)
 			}
-			r.must(host.Request{Tool: "echo", Session: "s"})
-			r.fails(host.Request{Tool: "crash", Session: "s"}, errdefs.WorkerCrashed)
-			if took := timed(func() { r.must(host.Request{Tool: "echo", Session: "s"}) }); took > 0 {
+			r.must(driver.Request{Tool: "echo", Session: "s"})
+			r.fails(driver.Request{Tool: "crash", Session: "s"}, errdefs.WorkerCrashed)
+			if took := timed(func() { r.must(driver.Request{Tool: "echo", Session: "s"}) }); took > 0 {
 				r.Errorf("the next answer took %s, want none of the start's %s", took, startTime)
 			}
 			if now := r.Workers("ml")[0]; now.ID != spare[0].ID || now.Sessions != 1 {
@@ -60,8 +62,8 @@ func TestSpareWorkerTakesThePlaceOfADeadOneAtOnce(t *testing.T) {
 func TestSpareWorkersServeNoCallWhileTheyStandBy(t *testing.T) {
 	inBubble(t, withSpare, func(r *rig) {
 		spare := r.standing()[0]
-		first := r.start(r.Context(), host.Request{Tool: "work"})
-		if took := timed(func() { r.must(host.Request{Tool: "echo"}) }); took != time.Second {
+		first := r.start(r.Context(), driver.Request{Tool: "work"})
+		if took := timed(func() { r.must(driver.Request{Tool: "echo"}) }); took != time.Second {
 			r.Errorf("the second call waited for %s, want the second that the first takes", took)
 		}
 		if err := <-first; err != nil {
@@ -93,7 +95,7 @@ func TestSpareWorkersFollowAReload(t *testing.T) {
 func TestSpareWorkersThatCannotStartHoldNothingUp(t *testing.T) {
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		withSpare(c, l)
-		l.OnLaunch = func(_ context.Context, _ host.Spec, n int) error {
+		l.OnLaunch = func(_ context.Context, _ driver.Spec, n int) error {
 			if n > 1 {
 				return errdefs.New(errdefs.StartFailed, "there is no GPU left")
 			}
@@ -104,8 +106,8 @@ func TestSpareWorkersThatCannotStartHoldNothingUp(t *testing.T) {
 		if spare := r.standing(); len(spare) != 0 {
 			r.Errorf("spare workers %+v", spare)
 		}
-		r.must(host.Request{Tool: "echo"})
-		failed := r.events(host.EventStartFailed)
+		r.must(driver.Request{Tool: "echo"})
+		failed := r.events(pool.EventStartFailed)
 		if n := len(failed); n == 0 || n > 10 || !strings.Contains(failed[0].Detail, "there is no GPU left") {
 			r.Errorf("%d events in %s: %+v", n, 3*startTime, failed)
 		}

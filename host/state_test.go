@@ -9,6 +9,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -44,7 +45,7 @@ func stateful(_ *host.Config, l *hosttest.Launcher) {
 			return other.Host(ctx, "snakepit.state.get", nil)
 		},
 	} {
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: name}, Run: run})
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: name}, Run: run})
 	}
 }
 
@@ -57,10 +58,10 @@ func packed(t *testing.T, all ...map[string]any) []byte {
 	return b
 }
 
-func (r *rig) wantStateOf(id host.SessionID, want map[string]string) map[string]uint64 {
+func (r *rig) wantStateOf(id driver.SessionID, want map[string]string) map[string]uint64 {
 	r.Helper()
 	var raw map[string][]any
-	if err := msgpack.Unmarshal(r.must(host.Request{Tool: "get", Session: id}), &raw); err != nil {
+	if err := msgpack.Unmarshal(r.must(driver.Request{Tool: "get", Session: id}), &raw); err != nil {
 		r.Fatal(err)
 	}
 	got, versions := map[string]string{}, map[string]uint64{}
@@ -80,10 +81,10 @@ func (r *rig) wantStateOf(id host.SessionID, want map[string]string) map[string]
 
 func TestToolsReachTheStateOfTheirSession(t *testing.T) {
 	inBubble(t, stateful, func(r *rig) {
-		set := func(id host.SessionID, all ...map[string]any) uint64 {
+		set := func(id driver.SessionID, all ...map[string]any) uint64 {
 			r.Helper()
 			var version uint64
-			if err := msgpack.Unmarshal(r.must(host.Request{Tool: "set", Session: id, Payload: packed(r.T, all...)}), &version); err != nil {
+			if err := msgpack.Unmarshal(r.must(driver.Request{Tool: "set", Session: id, Payload: packed(r.T, all...)}), &version); err != nil {
 				r.Fatal(err)
 			}
 			return version
@@ -94,7 +95,7 @@ func TestToolsReachTheStateOfTheirSession(t *testing.T) {
 			r.Errorf("set at version %d, read at %v", version, got)
 		}
 		r.wantStateOf("b", map[string]string{})
-		e := r.fails(host.Request{Tool: "set", Session: "a", Payload: packed(r.T, map[string]any{"key": "x", "value": []byte("2"), "expected": 0})}, errdefs.Conflict)
+		e := r.fails(driver.Request{Tool: "set", Session: "a", Payload: packed(r.T, map[string]any{"key": "x", "value": []byte("2"), "expected": 0})}, errdefs.Conflict)
 		if e.Message == "" {
 			r.Error("no word on why")
 		}
@@ -105,7 +106,7 @@ func TestToolsReachTheStateOfTheirSession(t *testing.T) {
 
 func TestStateOutlivesTheWorker(t *testing.T) {
 	inBubble(t, stateful, func(r *rig) {
-		r.must(host.Request{Tool: "set", Session: "a", Payload: packed(r.T, map[string]any{"key": "x", "value": []byte("1")})})
+		r.must(driver.Request{Tool: "set", Session: "a", Payload: packed(r.T, map[string]any{"key": "x", "value": []byte("1")})})
 		for _, w := range r.launcher.Live() {
 			w.Crash()
 		}
@@ -115,24 +116,24 @@ func TestStateOutlivesTheWorker(t *testing.T) {
 
 func TestStateIsOutOfReachWithoutASession(t *testing.T) {
 	inBubble(t, stateful, func(r *rig) {
-		r.must(host.Request{Tool: "set", Session: "victim", Payload: packed(r.T, map[string]any{"key": "x", "value": []byte("1")})})
+		r.must(driver.Request{Tool: "set", Session: "victim", Payload: packed(r.T, map[string]any{"key": "x", "value": []byte("1")})})
 		for _, tool := range []string{"get", "set", "forged"} {
-			r.fails(host.Request{Tool: tool, Payload: packed(r.T)}, errdefs.InvalidArguments)
+			r.fails(driver.Request{Tool: tool, Payload: packed(r.T)}, errdefs.InvalidArguments)
 		}
-		r.fails(host.Request{Tool: "forged", Session: "mine"}, errdefs.InvalidArguments)
-		r.fails(host.Request{Tool: "snakepit.state.get", Session: "victim"}, errdefs.InvalidArguments)
+		r.fails(driver.Request{Tool: "forged", Session: "mine"}, errdefs.InvalidArguments)
+		r.fails(driver.Request{Tool: "snakepit.state.get", Session: "victim"}, errdefs.InvalidArguments)
 	})
 }
 
 func TestStateIsFencedOnceTheSessionHasMoved(t *testing.T) {
 	inBubble(t, stateful, func(r *rig) {
 		payload := packed(r.T, map[string]any{"key": "x", "value": []byte("late")})
-		home := r.open(host.Request{Tool: "echo", Session: "a", Concurrent: true})
+		home := r.open(driver.Request{Tool: "echo", Session: "a", Concurrent: true})
 		_, _ = home.Recv(r.Context())
 		r.busyOn(home.Worker())
 		r.busyOn(home.Worker())
-		late := r.start(r.Context(), host.Request{Tool: "late", Session: "a", Payload: payload})
-		lateGet := r.start(r.Context(), host.Request{Tool: "lateGet", Session: "a"})
+		late := r.start(r.Context(), driver.Request{Tool: "late", Session: "a", Payload: payload})
+		lateGet := r.start(r.Context(), driver.Request{Tool: "lateGet", Session: "a"})
 		r.launcher.Worker(home.Worker()).Crash()
 		r.wantStateOf("a", map[string]string{}) // which gives it a new home
 		r.wantReason(<-late, errdefs.Fenced)
@@ -144,18 +145,18 @@ func TestStateIsFencedOnceTheSessionHasMoved(t *testing.T) {
 func TestStateToolsRefuseWhatTheyCannotRead(t *testing.T) {
 	inBubble(t, stateful, func(r *rig) {
 		for _, payload := range [][]byte{nil, {0xc1}, []byte("\x81\xa7changes\xa1x"), {0x80}, {0xdd, 0xff, 0xff, 0xff, 0xff}} {
-			r.fails(host.Request{Tool: "set", Session: "a", Payload: payload}, errdefs.InvalidArguments)
+			r.fails(driver.Request{Tool: "set", Session: "a", Payload: payload}, errdefs.InvalidArguments)
 		}
 		huge := packed(r.T, map[string]any{"key": "x", "value": make([]byte, 600<<10)})
-		r.fails(host.Request{Tool: "set", Session: "a", Payload: huge}, errdefs.PayloadTooLarge)
-		r.fails(host.Request{Tool: "set", Session: "a", Payload: packed(r.T, map[string]any{"key": "x", "value": make([]byte, 5<<10)})}, errdefs.PayloadTooLarge)
+		r.fails(driver.Request{Tool: "set", Session: "a", Payload: huge}, errdefs.PayloadTooLarge)
+		r.fails(driver.Request{Tool: "set", Session: "a", Payload: packed(r.T, map[string]any{"key": "x", "value": make([]byte, 5<<10)})}, errdefs.PayloadTooLarge)
 	})
 }
 
 func TestStateToolsAreNotListed(t *testing.T) {
 	inBubble(t, stateful, func(r *rig) {
 		var listed []any
-		if err := msgpack.Unmarshal(r.must(host.Request{Tool: "ask", Payload: []byte("snakepit.tools")}), &listed); err != nil || len(listed) != 0 {
+		if err := msgpack.Unmarshal(r.must(driver.Request{Tool: "ask", Payload: []byte("snakepit.tools")}), &listed); err != nil || len(listed) != 0 {
 			r.Errorf("listed %v, %v", listed, err)
 		}
 		for _, tool := range r.Tools("") {

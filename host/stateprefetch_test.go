@@ -6,25 +6,26 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 )
 
 // carrying is stateful with the tool carried, which gives the state that has come with its call.
 func carrying(cfg *host.Config, l *hosttest.Launcher) {
 	stateful(cfg, l)
-	l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "carried"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+	l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "carried"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
 		return c.State, nil
 	}})
 }
 
-func (r *rig) setKey(id host.SessionID, key string, value []byte) {
+func (r *rig) setKey(id driver.SessionID, key string, value []byte) {
 	r.Helper()
-	r.must(host.Request{Tool: "set", Session: id, Payload: packed(r.T, map[string]any{"key": key, "value": value})})
+	r.must(driver.Request{Tool: "set", Session: id, Payload: packed(r.T, map[string]any{"key": key, "value": value})})
 }
 
-func (r *rig) carried(id host.SessionID) []byte {
+func (r *rig) carried(id driver.SessionID) []byte {
 	r.Helper()
-	return r.must(host.Request{Tool: "carried", Session: id})
+	return r.must(driver.Request{Tool: "carried", Session: id})
 }
 
 func TestCallsCarryTheNewestStateOnceAToolHasReadIt(t *testing.T) {
@@ -33,9 +34,9 @@ func TestCallsCarryTheNewestStateOnceAToolHasReadIt(t *testing.T) {
 		if got := r.carried("a"); len(got) > 0 {
 			r.Errorf("before any read a call carries %q", got)
 		}
-		r.must(host.Request{Tool: "get", Session: "a"})
+		r.must(driver.Request{Tool: "get", Session: "a"})
 		r.setKey("a", "x", []byte("new"))
-		if got, want := r.carried("a"), r.must(host.Request{Tool: "get", Session: "a"}); !bytes.Equal(got, want) {
+		if got, want := r.carried("a"), r.must(driver.Request{Tool: "get", Session: "a"}); !bytes.Equal(got, want) {
 			r.Errorf("a call carries %q, and the state is %q", got, want)
 		}
 		for range 256 {
@@ -49,11 +50,11 @@ func TestCallsCarryTheNewestStateOnceAToolHasReadIt(t *testing.T) {
 
 func TestCallsCarryNoStateThatIsLargeOrThatOthersMayWrite(t *testing.T) {
 	inBubble(t, carrying, func(r *rig) {
-		r.must(host.Request{Tool: "get", Session: "concurrent", Concurrent: true})
-		r.must(host.Request{Tool: "get", Session: "large"})
+		r.must(driver.Request{Tool: "get", Session: "concurrent", Concurrent: true})
+		r.must(driver.Request{Tool: "get", Session: "large"})
 		r.setKey("large", "x", make([]byte, 4<<10))
 		r.setKey("large", "y", make([]byte, 4<<10))
-		for _, id := range []host.SessionID{"concurrent", "large"} {
+		for _, id := range []driver.SessionID{"concurrent", "large"} {
 			if got := r.carried(id); len(got) > 0 {
 				r.Errorf("a call of session %s carries %d bytes", id, len(got))
 			}

@@ -13,7 +13,7 @@ import (
 
 // lateWrites commits a write after a delay even if its caller has left, as Raft does.
 type lateWrites struct {
-	*host.MemoryRegistry
+	*driver.MemoryRegistry
 
 	delay time.Duration
 }
@@ -35,8 +35,8 @@ func (l lateWrites) SetState(ctx context.Context, id driver.SessionID, epoch uin
 func withLateWrites(delay time.Duration) func(*host.Config, *hosttest.Launcher) {
 	return func(cfg *host.Config, l *hosttest.Launcher) {
 		carrying(cfg, l)
-		cfg.Registry = lateWrites{host.NewMemoryRegistry(0), delay}
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "abandon"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		cfg.Registry = lateWrites{driver.NewMemoryRegistry(0), delay}
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "abandon"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 			go func() { _, _ = c.Host(ctx, "snakepit.state.set", c.Payload) }()
 			<-ctx.Done()
 			return nil, ctx.Err()
@@ -44,18 +44,18 @@ func withLateWrites(delay time.Duration) func(*host.Config, *hosttest.Launcher) 
 	}
 }
 
-func (r *rig) abandonWrite(id host.SessionID) {
+func (r *rig) abandonWrite(id driver.SessionID) {
 	r.Helper()
 	ctx, cancel := context.WithCancel(r.Context())
-	ended := r.start(ctx, host.Request{Tool: "abandon", Session: id, Payload: packed(r.T, map[string]any{"key": "x", "value": []byte("late")})})
+	ended := r.start(ctx, driver.Request{Tool: "abandon", Session: id, Payload: packed(r.T, map[string]any{"key": "x", "value": []byte("late")})})
 	cancel()
 	r.wantReason(<-ended, errdefs.Cancelled)
 }
 
 func TestNextCallReadsTheWriteOfACancelledCall(t *testing.T) {
 	inBubble(t, withLateWrites(300*time.Millisecond), func(r *rig) {
-		for id, concurrent := range map[host.SessionID]bool{"ordered": false, "concurrent": true} {
-			r.must(host.Request{Tool: "get", Session: id, Concurrent: concurrent})
+		for id, concurrent := range map[driver.SessionID]bool{"ordered": false, "concurrent": true} {
+			r.must(driver.Request{Tool: "get", Session: id, Concurrent: concurrent})
 			r.abandonWrite(id)
 			if got := r.carried(id); len(got) > 0 {
 				r.Errorf("session %s: a call carries %q while a write is under way", id, got)

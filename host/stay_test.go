@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -23,7 +25,7 @@ func failingSave(isMended *atomic.Bool) *keeping {
 	}}
 }
 
-func (r *rig) carries(id host.SessionID, text, want string) {
+func (r *rig) carries(id driver.SessionID, text, want string) {
 	r.Helper()
 	if h, err := r.tell("say", id, text); err != nil || h.Carried != want {
 		r.Errorf("%s has %+v, error %v; want %q", id, h, err, want)
@@ -114,7 +116,7 @@ func TestWorkerOfAPoolThatIsScaledDownStaysForAFailingSaveHook(t *testing.T) {
 		}
 		smaller := r.config()
 		smaller.Size = 1
-		if _, err := r.Reconfigure(r.Context(), []host.PoolConfig{smaller}); err != nil {
+		if _, err := r.Reconfigure(r.Context(), []pool.Config{smaller}); err != nil {
 			r.Fatal(err)
 		}
 		time.Sleep(time.Hour / 2)
@@ -127,8 +129,8 @@ func TestDrainAndNewConfigurationSayThatAWorkerStays(t *testing.T) {
 	inBubble(t, keptIn(checkpoint.NewLocal(0), failingSave(new(atomic.Bool))), func(r *rig) {
 		r.carries("bad", "a", "a")
 		r.wantReason(r.DrainWorker(r.Context(), r.homeOf("bad")), errdefs.Conflict)
-		pool := host.PoolConfig{Name: "ml", Command: host.Command{Path: "fake", Adapter: "next.py"}, Size: 1}
-		changes, err := r.Reconfigure(r.Context(), []host.PoolConfig{pool})
+		conf := pool.Config{Name: "ml", Command: driver.Command{Path: "fake", Adapter: "next.py"}, Size: 1}
+		changes, err := r.Reconfigure(r.Context(), []pool.Config{conf})
 		if err != nil || len(changes) != 1 || changes[0].Err != nil || !strings.Contains(changes[0].Warning, "stays with its old code") {
 			r.Errorf("changes %+v, error %v", changes, err)
 		}
@@ -141,7 +143,7 @@ func TestReloadWithMoveWithoutSaveNamesTheSessionsThatLoseTheirBytes(t *testing.
 	inBubble(t, keptIn(checkpoint.NewLocal(0), failingSave(new(atomic.Bool)), waive), func(r *rig) {
 		r.carries("bad", "a", "a")
 		var warning string
-		err := r.Reload(r.Context(), "ml", host.ReloadOptions{Progress: func(step host.ReloadProgress) { warning = step.Warning }})
+		err := r.Reload(r.Context(), "ml", host.ReloadOptions{Progress: func(step pool.ReloadProgress) { warning = step.Warning }})
 		if err != nil || !strings.Contains(warning, "saved=None") || !strings.Contains(warning, `"bad"`) {
 			r.Errorf("warning %q, error %v", warning, err)
 		}
@@ -159,12 +161,12 @@ func TestWorkerWithTheOnlyGPUStaysInServiceIfASaveHookFails(t *testing.T) {
 		}
 	}, func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "say", Session: "ann", Payload: []byte("tea")})
+		r.must(driver.Request{Tool: "say", Session: "ann", Payload: []byte("tea")})
 		if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); err == nil || !strings.Contains(err.Error(), "on_session_save") {
 			r.Errorf("the reload ends with %v", err)
 		}
-		r.must(host.Request{Tool: "echo"})
-		if got := r.must(host.Request{Tool: "say", Session: "ann", Payload: []byte("!")}); string(got) != "tea!" {
+		r.must(driver.Request{Tool: "echo"})
+		if got := r.must(driver.Request{Tool: "say", Session: "ann", Payload: []byte("!")}); string(got) != "tea!" {
 			r.Errorf("the session has %q", got)
 		}
 	})
@@ -175,7 +177,7 @@ func TestStopKeepsWhatTheSaveHookGivesForASessionWhoseCallIsCutShort(t *testing.
 	inBubble(t, keptIn(registry, k, func(c *host.Config) { c.ShutdownTimeout = time.Second }), func(r *rig) {
 		r.carries("idle", "a", "a")
 		r.carries("busy", "b", "b")
-		cut := r.start(r.Context(), host.Request{Tool: "busy", Session: "busy"})
+		cut := r.start(r.Context(), driver.Request{Tool: "busy", Session: "busy"})
 		if err := r.stop(); err != nil || <-cut == nil {
 			r.Fatalf("the stop ends with %v, or hasn't cut the call", err)
 		}

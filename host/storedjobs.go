@@ -164,7 +164,7 @@ func (r *jobReading) pass(ctx context.Context, m driver.Message) error {
 	}
 }
 
-// Recv implements [Running].
+// Recv implements [driver.Running].
 func (r *jobReading) Recv(ctx context.Context) (driver.Message, error) {
 	select {
 	case m := <-r.messages:

@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -31,7 +32,7 @@ type fullMachine struct {
 
 func (m *fullMachine) change(c *host.Config, l *hosttest.Launcher) {
 	c.Pools[0].Size, c.Pools[0].Settings.GPUs, c.LaunchLimit = m.gpus, 1, m.gpus
-	l.OnLaunch = func(ctx context.Context, spec host.Spec, n int) error {
+	l.OnLaunch = func(ctx context.Context, spec driver.Spec, n int) error {
 		if spec.Settings.GPUs == 0 {
 			time.Sleep(m.trial)
 			return m.failure("RuntimeError") // as an adapter that finds no GPU
@@ -80,15 +81,15 @@ func TestWithoutAFreeGPUTheOldWorkerEndsFirstAndCallsWait(t *testing.T) {
 	wait := func(*rig) error { time.Sleep(time.Minute); return nil }
 	for name, tt := range map[string]struct {
 		gpus    int
-		recycle host.Recycle
+		recycle pool.Recycle
 		replace func(*rig) error
 	}{
 		"reload":          {gpus: 1, replace: reload},
 		"reload of eight": {gpus: 8, replace: reload},
 		"drain":           {gpus: 1, replace: func(r *rig) error { return r.DrainWorker(r.Context(), r.launcher.Live()[0].Spec.Worker) }},
-		"age":             {1, host.Recycle{MaxAge: 40 * time.Second}, wait},
-		"calls":           {1, host.Recycle{MaxCalls: 1000}, wait},
-		"memory":          {1, host.Recycle{MaxMemory: 1 << 20}, wait},
+		"age":             {1, pool.Recycle{MaxAge: 40 * time.Second}, wait},
+		"calls":           {1, pool.Recycle{MaxCalls: 1000}, wait},
+		"memory":          {1, pool.Recycle{MaxMemory: 1 << 20}, wait},
 	} {
 		t.Run(name, func(t *testing.T) {
 			change := func(c *host.Config, l *hosttest.Launcher) {
@@ -110,7 +111,7 @@ func TestWithoutAFreeGPUTheOldWorkerEndsFirstAndCallsWait(t *testing.T) {
 				if calls, wrong := stop(); len(wrong) > 0 {
 					r.Errorf("%d of %d calls went wrong: %v", len(wrong), calls, wrong)
 				}
-				if slices.ContainsFunc(before, func(w *hosttest.Worker) bool { return !w.Stopped() }) || r.hasEvent(host.EventStartFailed) {
+				if slices.ContainsFunc(before, func(w *hosttest.Worker) bool { return !w.Stopped() }) || r.hasEvent(pool.EventStartFailed) {
 					r.Errorf("an old worker serves on, or a start has failed: %+v", r.settled())
 				}
 			})
@@ -126,7 +127,7 @@ func TestSessionGetsItsNewHomeAfterASwapWithoutACall(t *testing.T) {
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
-		r.must(host.Request{Tool: "say", Session: "ann", Payload: []byte("tea")})
+		r.must(driver.Request{Tool: "say", Session: "ann", Payload: []byte("tea")})
 		if took := timed(func() { _ = r.Reload(r.Context(), "ml", host.ReloadOptions{}) }); took != modelLoad {
 			r.Errorf("the reload took %s, want one start", took)
 		}
@@ -149,7 +150,7 @@ func TestBrokenCodeLeavesTheWorkerWithTheOnlyGPU(t *testing.T) {
 			if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); !strings.Contains(fmt.Sprint(err), exception) {
 				r.Errorf("the reload gives %v, want %s", err, exception)
 			}
-			r.must(host.Request{Tool: "echo"})
+			r.must(driver.Request{Tool: "echo"})
 			if !slices.Equal(before, r.launcher.Live()) {
 				r.Error("the old worker has ended")
 			}
@@ -167,7 +168,7 @@ func TestFailedSwapSaysThatTheOldWorkerHasEndedAndThePoolRecovers(t *testing.T) 
 		}
 		machine.raises.Store("")
 		time.Sleep(2 * time.Minute)
-		r.must(host.Request{Tool: "echo"})
+		r.must(driver.Request{Tool: "echo"})
 		if s := r.settled(); s.Ready != 1 || s.Size != 1 {
 			r.Errorf("status %+v", s)
 		}

@@ -9,7 +9,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -60,7 +62,7 @@ func refused(err error) bool {
 }
 
 // checkWorkerCounts: what runs is at a worker, and at rest nothing waits.
-func (m *model) checkWorkerCounts(rt *rapid.T, s host.PoolStatus) {
+func (m *model) checkWorkerCounts(rt *rapid.T, s pool.Status) {
 	var calls uint64
 	for _, w := range m.rig.Workers("") {
 		calls += w.Calls
@@ -78,8 +80,8 @@ func (m *model) checkWorkerCounts(rt *rapid.T, s host.PoolStatus) {
 
 func TestTimesInTheQueueAndAtTheWorkerAreTold(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
-		first := r.start(r.Context(), host.Request{Tool: "work"})
-		second := r.start(r.Context(), host.Request{Tool: "work"})
+		first := r.start(r.Context(), driver.Request{Tool: "work"})
+		second := r.start(r.Context(), driver.Request{Tool: "work"})
 		for _, out := range []<-chan error{first, second} {
 			if err := <-out; err != nil {
 				r.Fatal(err)
@@ -103,9 +105,9 @@ func TestQueueTimesIncludeCallsThatGaveUpButNoRejectedOnes(t *testing.T) {
 		c.Pools[0].Size, c.Pools[0].QueueSize, c.Pools[0].QueueTimeout = 1, 1, 2*time.Second
 	}
 	inBubble(t, change, func(r *rig) {
-		r.open(host.Request{Tool: "busy"})
-		vain := r.start(r.Context(), host.Request{Tool: "echo"})
-		r.fails(host.Request{Tool: "echo"}, errdefs.QueueFull)
+		r.open(driver.Request{Tool: "busy"})
+		vain := r.start(r.Context(), driver.Request{Tool: "echo"})
+		r.fails(driver.Request{Tool: "echo"}, errdefs.QueueFull)
 		r.wantReason(<-vain, errdefs.QueueTimeout)
 		s := r.settled()
 		if s.Rejected != 1 || s.Received != 3 || s.Calls != 1 || s.Open != 1 || s.Queued != 0 {
@@ -119,8 +121,8 @@ func TestQueueTimesIncludeCallsThatGaveUpButNoRejectedOnes(t *testing.T) {
 
 func TestStreamsAreCountedLikeCalls(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
-		r.must(host.Request{Tool: "count", Stream: true})
-		join := r.open(host.Request{Tool: "join", Input: true, Payload: []byte("args")})
+		r.must(driver.Request{Tool: "count", Stream: true})
+		join := r.open(driver.Request{Tool: "join", Input: true, Payload: []byte("args")})
 		for _, part := range []string{"ab", "c"} {
 			if err := join.Send(r.Context(), []byte(part)); err != nil {
 				r.Fatal(err)
@@ -143,8 +145,8 @@ func TestStreamsAreCountedLikeCalls(t *testing.T) {
 
 func TestWorkerTellsWhatWentWrongOnItLast(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
-		r.fails(host.Request{Tool: "fail"}, errdefs.PythonException)
-		left := r.open(host.Request{Tool: "busy"})
+		r.fails(driver.Request{Tool: "fail"}, errdefs.PythonException)
+		left := r.open(driver.Request{Tool: "busy"})
 		time.Sleep(3 * time.Second)
 		left.Close()
 		left.Close()
@@ -163,7 +165,7 @@ func TestRetriedCallIsOneOfThePoolAndOneAtEachWorker(t *testing.T) {
 	var starts []string
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		c.Pools[0].Retry.Backoff = time.Millisecond // the dead one still has its seat then
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: host.Tool{Name: "flaky"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "flaky"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
 			if starts = append(starts, string(c.Worker.Spec.Worker)); len(starts) == 1 {
 				c.Worker.Crash()
 			}
@@ -171,7 +173,7 @@ func TestRetriedCallIsOneOfThePoolAndOneAtEachWorker(t *testing.T) {
 		}})
 	}
 	inBubble(t, change, func(r *rig) {
-		r.must(host.Request{Tool: "flaky", Idempotent: true})
+		r.must(driver.Request{Tool: "flaky", Idempotent: true})
 		if s := r.settled(); s.Received != 1 || s.Calls != 1 || s.OK != 1 || s.Retried != 1 || s.RunTime.Count() != 1 || s.QueueTime.Count() != 1 {
 			r.Errorf("pool %+v", s)
 		}

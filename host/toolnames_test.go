@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -19,13 +20,13 @@ import (
 func (r *rig) wantEcho(unnamed string) {
 	r.Helper()
 	for name, tt := range map[string]struct {
-		req  host.Request
+		req  driver.Request
 		want string
 	}{
-		"a call that names no pool": {host.Request{Tool: "echo", Payload: []byte("the pool's")}, unnamed},
-		"a session's call":          {host.Request{Tool: "echo", Session: "s", Payload: []byte("the pool's")}, unnamed},
-		"a call that names it":      {host.Request{Tool: "echo", Pool: "ml", Payload: []byte("the pool's")}, "the pool's"},
-		"a worker's call":           {host.Request{Tool: "ask", Payload: []byte("echo")}, "the host's"},
+		"a call that names no pool": {driver.Request{Tool: "echo", Payload: []byte("the pool's")}, unnamed},
+		"a session's call":          {driver.Request{Tool: "echo", Session: "s", Payload: []byte("the pool's")}, unnamed},
+		"a call that names it":      {driver.Request{Tool: "echo", Pool: "ml", Payload: []byte("the pool's")}, "the pool's"},
+		"a worker's call":           {driver.Request{Tool: "ask", Payload: []byte("echo")}, "the host's"},
 	} {
 		if got := string(r.must(tt.req)); got != tt.want {
 			r.Errorf("%s runs %q, want %q", name, got, tt.want)
@@ -39,15 +40,15 @@ func TestYieldingHostToolIsRefusedAPoolToolsName(t *testing.T) {
 			r.Fatal(err)
 		}
 		for _, exposed := range []bool{true, false} {
-			_, err := r.Offer(host.HostTool{Tool: host.Tool{Name: "echo"}, Exposed: exposed, Yields: true, Func: says("the host's")})
+			_, err := r.Offer(host.HostTool{Tool: driver.Tool{Name: "echo"}, Exposed: exposed, Yields: true, Func: says("the host's")})
 			if e := r.wantReason(err, errdefs.Exists); !strings.Contains(e.Message, "pool ml") || !strings.Contains(e.Hint, "Override") {
 				r.Errorf("%v", err)
 			}
 		}
-		if got := string(r.must(host.Request{Tool: "echo", Payload: []byte("the pool's")})); got != "the pool's" {
+		if got := string(r.must(driver.Request{Tool: "echo", Payload: []byte("the pool's")})); got != "the pool's" {
 			r.Errorf("after the refusal: %q", got)
 		}
-		remove, err := r.Offer(host.HostTool{Tool: host.Tool{Name: "echo"}, Exposed: true, Func: says("the host's")})
+		remove, err := r.Offer(host.HostTool{Tool: driver.Tool{Name: "echo"}, Exposed: true, Func: says("the host's")})
 		if err != nil {
 			r.Fatal(err)
 		}
@@ -62,7 +63,7 @@ func TestYieldingHostToolIsRefusedAPoolToolsName(t *testing.T) {
 			r.Errorf("pools with echo (-want +got):\n%s", d)
 		}
 		remove()
-		if got := string(r.must(host.Request{Tool: "echo", Payload: []byte("the pool's")})); got != "the pool's" {
+		if got := string(r.must(driver.Request{Tool: "echo", Payload: []byte("the pool's")})); got != "the pool's" {
 			r.Errorf("after it was withdrawn: %q", got)
 		}
 	})
@@ -71,7 +72,7 @@ func TestYieldingHostToolIsRefusedAPoolToolsName(t *testing.T) {
 // offerYielding offers echo as a client's host tool is offered.
 func (r *rig) offerYielding(returning bool) {
 	r.Helper()
-	if _, err := r.Offer(host.HostTool{Tool: host.Tool{Name: "echo"}, Exposed: true, Yields: true, Returning: returning, Func: says("the host's")}); err != nil {
+	if _, err := r.Offer(host.HostTool{Tool: driver.Tool{Name: "echo"}, Exposed: true, Yields: true, Returning: returning, Func: says("the host's")}); err != nil {
 		r.Fatal(err)
 	}
 }
@@ -119,11 +120,11 @@ func TestHostToolServesANameThatSeveralPoolsHave(t *testing.T) {
 		if err := r.Ready(r.Context()); err != nil {
 			r.Fatal(err)
 		}
-		if got := string(r.must(host.Request{Tool: "echo"})); got != "the host's" {
+		if got := string(r.must(driver.Request{Tool: "echo"})); got != "the host's" {
 			r.Errorf("a call that names no pool runs %q", got)
 		}
-		r.must(host.Request{Tool: "work", Pool: "gpu", Session: "s"})
-		if got := string(r.must(host.Request{Tool: "echo", Session: "s", Payload: []byte("the pool's")})); got != "the pool's" {
+		r.must(driver.Request{Tool: "work", Pool: "gpu", Session: "s"})
+		if got := string(r.must(driver.Request{Tool: "echo", Session: "s", Payload: []byte("the pool's")})); got != "the pool's" {
 			r.Errorf("a call of a session of gpu runs %q", got)
 		}
 	})
@@ -138,14 +139,14 @@ func TestNodeWithoutTheToolFollowsTheSameRule(t *testing.T) {
 	bubbleOf(t, 3, onlyOnTheSecond, func(n *nodes) {
 		for override, want := range map[bool]string{false: "", true: "the host's"} {
 			remove, err := n.rigs["n3"].Offer(host.HostTool{
-				Tool: host.Tool{Name: "render"}, Exposed: true, Yields: !override,
+				Tool: driver.Tool{Name: "render"}, Exposed: true, Yields: !override,
 				Func: func(context.Context, []byte) ([]byte, error) { return []byte("the host's"), nil },
 			})
 			if err != nil {
 				n.Fatal(err)
 			}
 			time.Sleep(time.Second) // the catalogue is told
-			if got := string(n.rigs["n1"].must(host.Request{Tool: "render"})); got != want {
+			if got := string(n.rigs["n1"].must(driver.Request{Tool: "render"})); got != want {
 				n.Errorf("override %t: a call that names no pool runs %q, want %q", override, got, want)
 			}
 			remove()
@@ -168,10 +169,10 @@ func TestHostToolsAreListedAmongTheTools(t *testing.T) {
 		if d := cmp.Diff([]string{"", "ml"}, got); d != "" {
 			r.Errorf("pools with echo (-want +got):\n%s", d)
 		}
-		if got := r.must(host.Request{Tool: "echo"}); string(got) != "the host's" {
+		if got := r.must(driver.Request{Tool: "echo"}); string(got) != "the host's" {
 			r.Errorf("an unnamed pool gives %q", got)
 		}
-		if got := r.must(host.Request{Tool: "echo", Pool: "ml", Payload: []byte("x")}); string(got) != "x" {
+		if got := r.must(driver.Request{Tool: "echo", Pool: "ml", Payload: []byte("x")}); string(got) != "x" {
 			r.Errorf("pool ml gives %q", got)
 		}
 	})

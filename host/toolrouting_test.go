@@ -11,6 +11,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -23,7 +24,7 @@ func gpuElsewhere(id string, c *host.Config, l *hosttest.Launcher) {
 	}
 	c.Pools[0].Name = "gpu"
 	l.Tools = append(l.Tools, hosttest.Tool{
-		Tool: host.Tool{Name: "render", Description: "Renders.", Stream: true},
+		Tool: driver.Tool{Name: "render", Description: "Renders.", Stream: true},
 		Run:  func(_ context.Context, c *hosttest.Call) ([]byte, error) { return c.Payload, nil },
 	})
 }
@@ -32,16 +33,16 @@ func TestCallGoesWhereItsToolIs(t *testing.T) {
 	bubbleOf(t, 3, gpuElsewhere, func(n *nodes) {
 		on := map[string]int{}
 		for range 10 {
-			on[n.where("n1", host.Request{Tool: "render"})]++
-			on[n.where("n1", host.Request{Tool: "echo", Pool: "gpu"})]++
+			on[n.where("n1", driver.Request{Tool: "render"})]++
+			on[n.where("n1", driver.Request{Tool: "echo", Pool: "gpu"})]++
 		}
 		if on["n1"] != 0 || on["n2"] < 5 || on["n3"] < 5 {
 			n.Errorf("calls by node: %v", on)
 		}
-		if at := n.where("n1", host.Request{Tool: "echo"}); at != "n1" {
+		if at := n.where("n1", driver.Request{Tool: "echo"}); at != "n1" {
 			n.Errorf("a call whose tool is here ran on %s", at)
 		}
-		c := n.rigs["n1"].open(host.Request{Tool: "render"})
+		c := n.rigs["n1"].open(driver.Request{Tool: "render"})
 		defer c.Close()
 		if tool := c.Tool(); tool.Description != "Renders." || !tool.Stream {
 			n.Errorf("tool %+v", tool)
@@ -51,12 +52,12 @@ func TestCallGoesWhereItsToolIs(t *testing.T) {
 
 func TestSessionIsOpenedWhereItsToolIs(t *testing.T) {
 	bubbleOf(t, 3, gpuElsewhere, func(n *nodes) {
-		for _, id := range []host.SessionID{"a", "b", "c", "d"} {
-			at := n.where("n1", host.Request{Tool: "render", Session: id})
+		for _, id := range []driver.SessionID{"a", "b", "c", "d"} {
+			at := n.where("n1", driver.Request{Tool: "render", Session: id})
 			if owned := n.cluster.Owned(n.members[at]); at == "n1" || !slices.Contains(owned, id) {
 				n.Errorf("%s runs on %s, which owns %v", id, at, owned)
 			}
-			if next := n.where("n1", host.Request{Tool: "echo", Session: id}); next != at {
+			if next := n.where("n1", driver.Request{Tool: "echo", Session: id}); next != at {
 				n.Errorf("%s went from %s to %s", id, at, next)
 			}
 		}
@@ -70,20 +71,20 @@ func TestCallGoesOnToTheNextNodeThatOffersItsTool(t *testing.T) {
 	bubbleOf(t, 3, gpuElsewhere, func(n *nodes) {
 		n.members["n2"].SetReachable(false)
 		for range 4 {
-			if took := timed(func() { n.where("n1", host.Request{Tool: "render"}) }); took > 0 {
+			if took := timed(func() { n.where("n1", driver.Request{Tool: "render"}) }); took > 0 {
 				n.Errorf("it took %s to go on", took)
 			}
 		}
 		n.members["n3"].SetReachable(false)
 		after(n.T, time.Second, func() { n.members["n3"].SetReachable(true) })
-		took := timed(func() { n.where("n1", host.Request{Tool: "render"}) })
+		took := timed(func() { n.where("n1", driver.Request{Tool: "render"}) })
 		if took < time.Second || took > 1200*time.Millisecond {
 			n.Errorf("found after %s", took)
 		}
 		n.members["n3"].SetReachable(false)
 		ctx, cancel := within(time.Second)
 		defer cancel()
-		_, err := n.rigs["n1"].do(ctx, host.Request{Tool: "render"})
+		_, err := n.rigs["n1"].do(ctx, driver.Request{Tool: "render"})
 		e := n.rigs["n1"].wantReason(err, errdefs.Deadline)
 		if n.rigs["n1"].wantRan(e, false); !strings.Contains(e.Hint, "can't be reached") {
 			n.Errorf("hint %q", e.Hint)
@@ -94,18 +95,18 @@ func TestCallGoesOnToTheNextNodeThatOffersItsTool(t *testing.T) {
 func TestPoolOrToolThatNoNodeHasIsNotFound(t *testing.T) {
 	bubbleOf(t, 3, gpuElsewhere, func(n *nodes) {
 		r := n.rigs["n1"]
-		if e := r.fails(host.Request{Tool: "rendre"}, errdefs.ToolNotFound); e.Hint != "did you mean render?" {
+		if e := r.fails(driver.Request{Tool: "rendre"}, errdefs.ToolNotFound); e.Hint != "did you mean render?" {
 			n.Errorf("hint %q", e.Hint)
 		}
-		if e := r.fails(host.Request{Tool: "echo", Pool: "gpus"}, errdefs.PoolNotFound); e.Hint != "did you mean gpu?" {
+		if e := r.fails(driver.Request{Tool: "echo", Pool: "gpus"}, errdefs.PoolNotFound); e.Hint != "did you mean gpu?" {
 			n.Errorf("hint %q", e.Hint)
 		}
-		if e := r.fails(host.Request{Tool: "rendre", Pool: "gpu"}, errdefs.ToolNotFound); !strings.Contains(e.Message, "pool gpu") {
+		if e := r.fails(driver.Request{Tool: "rendre", Pool: "gpu"}, errdefs.ToolNotFound); !strings.Contains(e.Message, "pool gpu") {
 			n.Errorf("%+v", e)
 		}
 		n.fail("n2")
 		n.fail("n3")
-		r.fails(host.Request{Tool: "render"}, errdefs.ToolNotFound)
+		r.fails(driver.Request{Tool: "render"}, errdefs.ToolNotFound)
 	})
 }
 
@@ -116,11 +117,11 @@ func TestToolOfSeveralPoolsElsewhereIsAmbiguous(t *testing.T) {
 		}
 	}
 	bubbleOf(t, 3, change, func(n *nodes) {
-		e := n.rigs["n1"].fails(host.Request{Tool: "render"}, errdefs.InvalidArguments)
+		e := n.rigs["n1"].fails(driver.Request{Tool: "render"}, errdefs.InvalidArguments)
 		if !strings.Contains(e.Message, "gpu, tpu") {
 			n.Errorf("%+v", e)
 		}
-		if at := n.where("n1", host.Request{Tool: "render", Pool: "tpu"}); at != "n3" {
+		if at := n.where("n1", driver.Request{Tool: "render", Pool: "tpu"}); at != "n3" {
 			n.Errorf("ran on %s", at)
 		}
 	})
@@ -129,19 +130,19 @@ func TestToolOfSeveralPoolsElsewhereIsAmbiguous(t *testing.T) {
 func TestPoolThatCannotStartHereRunsElsewhere(t *testing.T) {
 	change := func(id string, _ *host.Config, l *hosttest.Launcher) {
 		if id == "n1" {
-			l.OnLaunch = func(context.Context, host.Spec, int) error {
+			l.OnLaunch = func(context.Context, driver.Spec, int) error {
 				return errdefs.New(errdefs.StartFailed, "no module named torch")
 			}
 		}
 	}
 	bubbleOf(t, 2, change, func(n *nodes) {
-		for _, req := range []host.Request{{Tool: "echo"}, {Tool: "echo", Pool: "ml"}, {Tool: "echo", Session: "s"}} {
+		for _, req := range []driver.Request{{Tool: "echo"}, {Tool: "echo", Pool: "ml"}, {Tool: "echo", Session: "s"}} {
 			if at := n.where("n1", req); at != "n2" {
 				n.Errorf("%+v ran on %s", req, at)
 			}
 		}
 		n.fail("n2")
-		n.rigs["n1"].fails(host.Request{Tool: "echo"}, errdefs.StartFailed)
+		n.rigs["n1"].fails(driver.Request{Tool: "echo"}, errdefs.StartFailed)
 	})
 }
 
@@ -158,8 +159,8 @@ func TestNodeThatOpensNoSessionsOffersThemToEachOtherNode(t *testing.T) {
 	}
 	bubbleOf(t, 3, change, func(n *nodes) {
 		n.members["n2"].SetReachable(false)
-		for _, id := range []host.SessionID{"a", "b", "c", "d"} {
-			if at := n.where("n1", host.Request{Tool: "echo", Session: id}); at != "n3" {
+		for _, id := range []driver.SessionID{"a", "b", "c", "d"} {
+			if at := n.where("n1", driver.Request{Tool: "echo", Session: id}); at != "n3" {
 				n.Errorf("%s was opened on %s", id, at)
 			}
 		}
@@ -172,15 +173,15 @@ func TestLongQueueSpillsToAnotherNode(t *testing.T) {
 		r := n.rigs["n1"]
 		var outs []<-chan error
 		for range 9 { // two run, five wait: more than two for each of two slots
-			outs = append(outs, r.start(n.Context(), host.Request{Tool: "work"}))
+			outs = append(outs, r.start(n.Context(), driver.Request{Tool: "work"}))
 		}
 		if here, there := n.rigs["n1"].settled(), n.rigs["n2"].settled(); here.Busy != 2 || here.Queued != 5 || there.Busy != 2 || there.Queued != 0 {
 			n.Errorf("here %d run and %d wait, there %d and %d", here.Busy, here.Queued, there.Busy, there.Queued)
 		}
 		n.members["n2"].SetReachable(false)
-		outs = append(outs, r.start(n.Context(), host.Request{Tool: "work"})) // it stays
+		outs = append(outs, r.start(n.Context(), driver.Request{Tool: "work"})) // it stays
 		n.members["n2"].SetReachable(true)
-		s := r.start(n.Context(), host.Request{Tool: "work", Session: "s"}) // and so does one of a session
+		s := r.start(n.Context(), driver.Request{Tool: "work", Session: "s"}) // and so does one of a session
 		if here := r.settled(); here.Queued != 7 {
 			n.Errorf("%d wait", here.Queued)
 		}
@@ -202,7 +203,7 @@ func TestWithoutSpillCallsWaitOnTheirNode(t *testing.T) {
 	bubbleOf(t, 2, nil, func(n *nodes) {
 		var outs []<-chan error
 		for range 9 {
-			outs = append(outs, n.rigs["n1"].start(n.Context(), host.Request{Tool: "work"}))
+			outs = append(outs, n.rigs["n1"].start(n.Context(), driver.Request{Tool: "work"}))
 		}
 		for _, out := range outs {
 			if err := <-out; err != nil {
@@ -220,7 +221,7 @@ func TestSpilledCallIsNotHandedBack(t *testing.T) {
 	bubbleOf(t, 2, change, func(n *nodes) {
 		var outs []<-chan error
 		for range 12 {
-			outs = append(outs, n.rigs["n1"].start(n.Context(), host.Request{Tool: "work"}), n.rigs["n2"].start(n.Context(), host.Request{Tool: "work"}))
+			outs = append(outs, n.rigs["n1"].start(n.Context(), driver.Request{Tool: "work"}), n.rigs["n2"].start(n.Context(), driver.Request{Tool: "work"}))
 		}
 		for _, out := range outs {
 			if err := <-out; err != nil && errdefs.ReasonOf(err) != errdefs.QueueTimeout {
@@ -257,7 +258,7 @@ func TestManyToolChangesArePublishedOnce(t *testing.T) {
 		var removes []func()
 		for _, name := range []string{"a", "b", "c", "d"} {
 			remove, err := n.rigs["n1"].Offer(host.HostTool{
-				Tool: host.Tool{Name: name}, Func: func(context.Context, []byte) ([]byte, error) { return nil, nil },
+				Tool: driver.Tool{Name: name}, Func: func(context.Context, []byte) ([]byte, error) { return nil, nil },
 			})
 			if err != nil {
 				n.Fatal(err)
@@ -268,14 +269,14 @@ func TestManyToolChangesArePublishedOnce(t *testing.T) {
 		if got := n.members["n1"].Published() - before; got != 1 {
 			n.Errorf("told %d times", got)
 		}
-		if at := n.where("n2", host.Request{Tool: "a"}); at != "n1" { // not exposed to workers, but to Go callers
+		if at := n.where("n2", driver.Request{Tool: "a"}); at != "n1" { // not exposed to workers, but to Go callers
 			n.Errorf("ran on %s", at)
 		}
 		for _, remove := range removes {
 			remove()
 		}
 		time.Sleep(time.Second)
-		n.rigs["n2"].fails(host.Request{Tool: "a"}, errdefs.ToolNotFound)
+		n.rigs["n2"].fails(driver.Request{Tool: "a"}, errdefs.ToolNotFound)
 		before = n.members["n1"].Published()
 		time.Sleep(time.Hour)
 		if n.members["n1"].Published() != before {
@@ -293,7 +294,7 @@ func TestToolsArePublishedOnceThereIsAMajority(t *testing.T) {
 	failures := 3
 	change := func(id string, c *host.Config, _ *hosttest.Launcher) {
 		if node, ok := c.Registry.(*hosttest.Node); ok && id == "n2" {
-			node.OnPublish = func([]host.OfferedTool) error {
+			node.OnPublish = func([]driver.OfferedTool) error {
 				if failures--; failures >= 0 {
 					return errdefs.New(errdefs.NoQuorum, "no leader")
 				}
@@ -314,32 +315,32 @@ func TestToolsArePublishedOnceThereIsAMajority(t *testing.T) {
 
 func TestWorkerCallsAHostToolOfAnotherNode(t *testing.T) {
 	bubbleOf(t, 3, nil, func(n *nodes) {
-		var chain []host.SessionID
+		var chain []driver.SessionID
 		var session string
 		n.offer("n2", "lookup", func(ctx context.Context, args []byte) ([]byte, error) {
 			chain, session = host.Ancestors(ctx), identity.SessionOf(ctx)
 			return append([]byte("n2:"), args...), nil
 		})
-		if got := string(n.rigs["n1"].must(host.Request{Tool: "ask", Payload: []byte("lookup"), Session: "s"})); got != "n2:" {
+		if got := string(n.rigs["n1"].must(driver.Request{Tool: "ask", Payload: []byte("lookup"), Session: "s"})); got != "n2:" {
 			n.Errorf("%q", got)
 		}
-		if !slices.Equal(chain, []host.SessionID{"s"}) || session != "s" {
+		if !slices.Equal(chain, []driver.SessionID{"s"}) || session != "s" {
 			n.Errorf("ancestors %q, session %q", chain, session)
 		}
 		n.offer("n1", "lookup", func(context.Context, []byte) ([]byte, error) { return []byte("n1:"), nil })
-		if got := string(n.rigs["n1"].must(host.Request{Tool: "ask", Payload: []byte("lookup")})); got != "n1:" {
+		if got := string(n.rigs["n1"].must(driver.Request{Tool: "ask", Payload: []byte("lookup")})); got != "n1:" {
 			n.Errorf("the local one comes first: %q", got)
 		}
 		on := map[string]int{}
 		for range 4 {
-			on[string(n.rigs["n3"].must(host.Request{Tool: "ask", Payload: []byte("lookup")}))]++
+			on[string(n.rigs["n3"].must(driver.Request{Tool: "ask", Payload: []byte("lookup")}))]++
 		}
 		if on["n1:"] != 2 || on["n2:"] != 2 {
 			n.Errorf("calls by node: %v", on)
 		}
 		n.members["n2"].SetReachable(false)
 		for range 2 {
-			n.rigs["n3"].must(host.Request{Tool: "ask", Payload: []byte("lookup")})
+			n.rigs["n3"].must(driver.Request{Tool: "ask", Payload: []byte("lookup")})
 		}
 	})
 }
@@ -350,21 +351,21 @@ func TestWorkersSeeTheHostToolsOfAllNodes(t *testing.T) {
 		n.offer("n1", "a", nothing)
 		n.offer("n2", "a", nothing)
 		n.offer("n2", "b", nothing)
-		if _, err := n.rigs["n2"].Offer(host.HostTool{Tool: host.Tool{Name: "hidden"}, Func: nothing}); err != nil {
+		if _, err := n.rigs["n2"].Offer(host.HostTool{Tool: driver.Tool{Name: "hidden"}, Func: nothing}); err != nil {
 			n.Fatal(err)
 		}
 		time.Sleep(time.Second)
 		var list []struct {
 			Name string `msgpack:"name"`
 		}
-		if err := msgpack.Unmarshal(n.rigs["n1"].must(host.Request{Tool: "ask", Payload: []byte("snakepit.tools")}), &list); err != nil {
+		if err := msgpack.Unmarshal(n.rigs["n1"].must(driver.Request{Tool: "ask", Payload: []byte("snakepit.tools")}), &list); err != nil {
 			n.Fatal(err)
 		}
 		if len(list) != 2 || list[0].Name != "a" || list[1].Name != "b" {
 			n.Errorf("%+v", list)
 		}
-		n.rigs["n1"].fails(host.Request{Tool: "ask", Payload: []byte("hidden")}, errdefs.ToolNotFound)
-		_, err := n.rigs["n2"].ServePeerTool(n.Context(), host.Invocation{Tool: "hidden"})
+		n.rigs["n1"].fails(driver.Request{Tool: "ask", Payload: []byte("hidden")}, errdefs.ToolNotFound)
+		_, err := n.rigs["n2"].ServePeerTool(n.Context(), driver.Invocation{Tool: "hidden"})
 		n.rigs["n2"].wantReason(err, errdefs.ToolNotFound)
 	})
 }
@@ -376,13 +377,13 @@ func TestHostToolOfAnotherNodeEndsWithTheHostThatRunsIt(t *testing.T) {
 			<-ctx.Done()
 			return nil, context.Cause(ctx)
 		})
-		out := n.rigs["n1"].start(n.Context(), host.Request{Tool: "ask", Payload: []byte("slow")})
+		out := n.rigs["n1"].start(n.Context(), driver.Request{Tool: "ask", Payload: []byte("slow")})
 		synctest.Wait()
 		if took := timed(func() { _ = n.rigs["n2"].stop() }); took < time.Second || took > 2*time.Second {
 			n.Errorf("stopped after %s", took)
 		}
 		n.rigs["n1"].wantReason(<-out, errdefs.Draining)
-		_, err := n.rigs["n2"].ServePeerTool(n.Context(), host.Invocation{Tool: "slow"})
+		_, err := n.rigs["n2"].ServePeerTool(n.Context(), driver.Invocation{Tool: "slow"})
 		n.rigs["n2"].wantReason(err, errdefs.Draining)
 	})
 }

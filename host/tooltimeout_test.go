@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -25,7 +26,7 @@ func TestToolThatGoesOnBeyondItsOwnTimeoutIsReplaced(t *testing.T) {
 	inBubble(t, withTimeout(5*time.Second), func(r *rig) {
 		r.settled()
 		var e *seen
-		took := timed(func() { e = r.fails(host.Request{Tool: "stuck"}, errdefs.Deadline) })
+		took := timed(func() { e = r.fails(driver.Request{Tool: "stuck"}, errdefs.Deadline) })
 		if took < 5*time.Second || took > 6*time.Second {
 			r.Errorf("the caller waited %s for a tool with a timeout of 5 s", took)
 		}
@@ -33,7 +34,7 @@ func TestToolThatGoesOnBeyondItsOwnTimeoutIsReplaced(t *testing.T) {
 		if !strings.Contains(e.Message, "its own timeout of 5 s") || strings.Contains(e.Hint, "call_timeout") {
 			r.Errorf("%+v doesn't say that it was the tool's own timeout", e)
 		}
-		if got := string(r.must(host.Request{Tool: "echo", Payload: []byte("next")})); got != "next" {
+		if got := string(r.must(driver.Request{Tool: "echo", Payload: []byte("next")})); got != "next" {
 			r.Errorf("the next worker answers %q", got)
 		}
 		if n := len(r.launcher.Workers()); n != 2 {
@@ -46,7 +47,7 @@ func TestCallersDeadlineCountsWhenItIsSooner(t *testing.T) {
 	inBubble(t, withTimeout(5*time.Second), func(r *rig) {
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
 		defer cancel()
-		_, err := r.do(ctx, host.Request{Tool: "busy"})
+		_, err := r.do(ctx, driver.Request{Tool: "busy"})
 		if e := r.wantReason(err, errdefs.Deadline); strings.Contains(e.Message, "own timeout") {
 			r.Errorf("%+v blames the tool's timeout", e)
 		}
@@ -59,8 +60,8 @@ func TestToolsTimeoutBeginsWithItsSlot(t *testing.T) {
 		prefetching(1, 1)(c, l)
 	}
 	inBubble(t, change, func(r *rig) {
-		first := r.start(r.Context(), host.Request{Tool: "work"})
-		behind := r.start(r.Context(), host.Request{Tool: "work"})
+		first := r.start(r.Context(), driver.Request{Tool: "work"})
+		behind := r.start(r.Context(), driver.Request{Tool: "work"})
 		r.all([]<-chan error{first, behind})
 	})
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -16,7 +15,7 @@ import (
 )
 
 // launchOnTrial launches a worker outside any pool. It runs migrate after each load of a checkpoint.
-func (m *memoryRig) launchOnTrial(trial host.ToolServer, migrate func(context.Context, *hosttest.Call) error) host.Worker {
+func (m *memoryRig) launchOnTrial(trial driver.ToolServer, migrate func(context.Context, *hosttest.Call) error) driver.Worker {
 	m.Helper()
 	load := func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 		if _, err := m.adapter.load(ctx, c); err != nil {
@@ -24,8 +23,8 @@ func (m *memoryRig) launchOnTrial(trial host.ToolServer, migrate func(context.Co
 		}
 		return nil, migrate(ctx, c)
 	}
-	l := &hosttest.Launcher{Tools: []hosttest.Tool{{Tool: host.Tool{Name: checkpoint.LoadTool}, Run: load}}}
-	w, err := keepingLauncher{Launcher: l, adapter: &m.adapter}.Launch(m.Context(), host.Spec{Worker: "trial", Pool: "ml"}, trial)
+	l := &hosttest.Launcher{Tools: []hosttest.Tool{{Tool: driver.Tool{Name: checkpoint.LoadTool}, Run: load}}}
+	w, err := keepingLauncher{Launcher: l, adapter: &m.adapter}.Launch(m.Context(), driver.Spec{Worker: "trial", Pool: "ml"}, trial)
 	if err != nil {
 		m.Fatal(err)
 	}
@@ -36,13 +35,13 @@ func noMigration(context.Context, *hosttest.Call) error { return nil }
 
 func TestTrialLoadsTheFiveNewestCheckpointsAndOthersWhileItHasTime(t *testing.T) {
 	inMemoryBubble(t, checkpoint.Settings{Sync: true}, func(r *memoryRig) {
-		for _, id := range []host.SessionID{"x", "y", "a", "b", "c", "d", "e", "f", "b"} {
+		for _, id := range []driver.SessionID{"x", "y", "a", "b", "c", "d", "e", "f", "b"} {
 			r.write(id)
 			time.Sleep(time.Second)
 		}
-		newest := []host.SessionID{"b", "f", "e", "d", "c"}
+		newest := []driver.SessionID{"b", "f", "e", "d", "c"}
 		for loadTime, want := range map[time.Duration]int{0: 8, 1500 * time.Millisecond: 7, time.Minute: 5} {
-			var got []host.SessionID
+			var got []driver.SessionID
 			for id := range r.CheckpointTrial(r.Context(), "ml").Sessions() {
 				got = append(got, id)
 				time.Sleep(loadTime)
@@ -62,9 +61,9 @@ func TestTrialWaitsBrieflyForPendingCheckpoints(t *testing.T) {
 		r.write("idle")
 		r.write("s")
 		long := r.startWait(10 * time.Second)
-		var chosen []host.SessionID
+		var chosen []driver.SessionID
 		took := timed(func() { chosen = slices.Collect(r.CheckpointTrial(r.Context(), "ml").Sessions()) })
-		if took != 3*time.Second || !slices.Equal(chosen, []host.SessionID{"idle"}) {
+		if took != 3*time.Second || !slices.Equal(chosen, []driver.SessionID{"idle"}) {
 			r.Errorf("chosen after %s: %v", took, chosen)
 		}
 		if err := <-long; err != nil {
@@ -104,7 +103,7 @@ func TestTrialLoadsACheckpointAndChangesNothing(t *testing.T) {
 				r.Error("the worker on trial still has the dict")
 			}
 		})
-		if _, err := trial.ServeTool(r.Context(), "trial", host.Invocation{Tool: driver.StateGet, Session: "s", Epoch: after.Epoch}); err == nil {
+		if _, err := trial.ServeTool(r.Context(), "trial", driver.Invocation{Tool: driver.StateGet, Session: "s", Epoch: after.Epoch}); err == nil {
 			r.Error("the worker on trial reads a session's state outside a load")
 		}
 	})
@@ -139,7 +138,7 @@ func TestTrialThatLoadsAnUnloadableCheckpointEndsItsMark(t *testing.T) {
 		r.write("s")
 		time.Sleep(2 * time.Second)
 		r.fail(checkpoint.LoadTool, errdefs.New(errdefs.PythonException, "AttributeError: no such class"))
-		r.fails(host.Request{Tool: "echo", Session: "s"}, errdefs.PythonException)
+		r.fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.PythonException)
 		if n := r.MemoryStats().Unloadable; n != 1 {
 			r.Fatalf("%d sessions are marked", n)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -18,7 +19,7 @@ func blindly(t *testing.T) func(id string, c *host.Config, l *hosttest.Launcher)
 		if id != "n1" || !ok {
 			return
 		}
-		if _, err := m.OpenSession(t.Context(), host.Session{ID: "old", Pool: "ml", TTL: time.Minute}); err != nil {
+		if _, err := m.OpenSession(t.Context(), driver.Session{ID: "old", Pool: "ml", TTL: time.Minute}); err != nil {
 			t.Error(err)
 		}
 		c.SessionTTL = time.Minute
@@ -29,8 +30,8 @@ func blindly(t *testing.T) func(id string, c *host.Config, l *hosttest.Launcher)
 func TestNodeWithoutAMajorityServesCallsWithoutASession(t *testing.T) {
 	bubbleOf(t, 2, blindly(t), func(n *nodes) {
 		r := n.rigs["n1"]
-		r.must(host.Request{Tool: "echo"})
-		for _, q := range []host.Request{{Tool: "echo", Session: "old"}, {Tool: "echo", Session: "new"}, {Tool: "echo", Session: "old", MustExist: true}} {
+		r.must(driver.Request{Tool: "echo"})
+		for _, q := range []driver.Request{{Tool: "echo", Session: "old"}, {Tool: "echo", Session: "new"}, {Tool: "echo", Session: "old", MustExist: true}} {
 			ctx, cancel := within(time.Second)
 			var err error
 			took := timed(func() { _, err = r.do(ctx, q) })
@@ -40,8 +41,8 @@ func TestNodeWithoutAMajorityServesCallsWithoutASession(t *testing.T) {
 				n.Errorf("%s was refused after %s", q.Session, took)
 			}
 		}
-		out := r.start(n.Context(), host.Request{Tool: "echo", Session: "old"})
-		elsewhere := n.rigs["n2"].start(n.Context(), host.Request{Tool: "echo", Session: "old"})
+		out := r.start(n.Context(), driver.Request{Tool: "echo", Session: "old"})
+		elsewhere := n.rigs["n2"].start(n.Context(), driver.Request{Tool: "echo", Session: "old"})
 		time.Sleep(1500 * time.Millisecond) // for longer it would send them elsewhere
 		n.members["n1"].SetReady(true)
 		took := timed(func() {
@@ -64,7 +65,7 @@ func TestNodeRestoresItsSessionsOnceThereIsAMajority(t *testing.T) {
 		m.SetReady(true)
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
-		recorded := map[host.WorkerID]bool{}
+		recorded := map[driver.WorkerID]bool{}
 		list, err := m.Processes(n.Context())
 		if err != nil {
 			n.Fatal(err)

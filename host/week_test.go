@@ -21,6 +21,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
@@ -78,9 +80,9 @@ func TestServiceWithoutATTLKeepsEverySessionAndWarnsBeforeItRefuses(t *testing.T
 	synctest.Test(t, func(t *testing.T) {
 		w := newWeek(t, most, 0)
 		defer w.end()
-		user := func(i int) host.Request {
+		user := func(i int) driver.Request {
 			name := fmt.Sprint("user-", i)
-			return host.Request{Pool: "sync", Tool: "remember", Session: host.SessionID(name), Payload: []byte(name)}
+			return driver.Request{Pool: "sync", Tool: "remember", Session: driver.SessionID(name), Payload: []byte(name)}
 		}
 		for i := 0; i < most && !t.Failed(); i++ {
 			if isNear := 5*i >= 4*most; i%(most/100+1) == 0 || isNear != (5*(i-1) >= 4*most) {
@@ -126,11 +128,11 @@ type week struct {
 func newWeek(t *testing.T, maxSessions int, ttl time.Duration) *week {
 	t.Helper()
 	w := &week{workers: newStoringLauncher(), dir: t.TempDir(), maxSessions: maxSessions, ttl: ttl, gap: 2 * ttl / time.Duration(maxSessions)}
-	registry, command := checkpoint.NewLocal(maxSessions), host.Command{Path: "fake", Adapter: "fake.py"}
+	registry, command := checkpoint.NewLocal(maxSessions), driver.Command{Path: "fake", Adapter: "fake.py"}
 	h, err := host.New(host.Config{
 		Launcher: w.workers, Registry: registry, SessionTTL: ttl, MaxSessions: maxSessions,
 		MaxCallIDs: 2 * (int(resultTTL/cmp.Or(w.gap, resultTTL)) + regulars*int(resultTTL/time.Minute)),
-		Pools:      []host.PoolConfig{{Name: "async", Command: command}, {Name: "sync", Command: command, Memory: checkpoint.Settings{Sync: true}}},
+		Pools:      []pool.Config{{Name: "async", Command: command}, {Name: "sync", Command: command, Memory: checkpoint.Settings{Sync: true}}},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -196,7 +198,7 @@ func (w *week) live(number int) census {
 
 // visit is all that one user does. Some come back, when a memory has slept if the TTL allows that, and few close their session.
 func (w *week) visit(name string, i int) {
-	r := host.Request{Pool: []string{"async", "sync"}[i/oneIn%2], Tool: "echo", Session: host.SessionID(name), Payload: []byte(name)}
+	r := driver.Request{Pool: []string{"async", "sync"}[i/oneIn%2], Tool: "echo", Session: driver.SessionID(name), Payload: []byte(name)}
 	if i%oneIn == 0 {
 		r.Tool = "remember"
 	}
@@ -219,7 +221,7 @@ func (w *week) visit(name string, i int) {
 }
 
 // failOnce makes a call that fails in the nth way.
-func (w *week) failOnce(r host.Request, n int) {
+func (w *week) failOnce(r driver.Request, n int) {
 	ctx, cancel := context.WithTimeout(w.Context(), 10*time.Millisecond)
 	defer cancel()
 	tools := []string{"fail", "short", "missing-" + string(r.Session)}
@@ -231,7 +233,7 @@ func (w *week) failOnce(r host.Request, n int) {
 
 // callAllDay makes a call with an id each minute, in a session that lasts all week. Each hour its memory changes.
 func (w *week) callAllDay(number, regular int) {
-	r := host.Request{Pool: "async", Session: host.SessionID(fmt.Sprint("regular-", regular)), Named: true}
+	r := driver.Request{Pool: "async", Session: driver.SessionID(fmt.Sprint("regular-", regular)), Named: true}
 	for minute := range int(day / time.Minute) {
 		r.Tool, r.Payload, r.CallID = "echo", nil, fmt.Sprintf("%s-%d-%d", r.Session, number, minute)
 		if minute%60 == 0 {
@@ -246,11 +248,11 @@ func (w *week) reloadAndCrash() {
 	time.Sleep(day/2 + 30*time.Second)
 	w.check("reload", w.Reload(w.Context(), "", host.ReloadOptions{}), "")
 	time.Sleep(day/4 + w.gap/2)
-	_, err := w.do(w.Context(), host.Request{Pool: "sync", Tool: "crash"})
+	_, err := w.do(w.Context(), driver.Request{Pool: "sync", Tool: "crash"})
 	w.check("crash", err, errdefs.WorkerCrashed)
 }
 
-func (w *week) call(r host.Request, want string) {
+func (w *week) call(r driver.Request, want string) {
 	w.calls.Add(1)
 	got, err := w.do(w.Context(), r)
 	if err != nil || string(got) != want {

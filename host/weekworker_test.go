@@ -14,7 +14,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -45,9 +45,9 @@ func newStoringLauncher() *storingLauncher {
 	}
 	l.Launcher = &hosttest.Launcher{
 		Tools: append(tools(),
-			hosttest.Tool{Tool: host.Tool{Name: "remember"}, Run: l.remember},
-			hosttest.Tool{Tool: host.Tool{Name: "note"}, Run: l.remember},
-			hosttest.Tool{Tool: host.Tool{Name: checkpoint.LoadTool}, Run: l.load}),
+			hosttest.Tool{Tool: driver.Tool{Name: "remember"}, Run: l.remember},
+			hosttest.Tool{Tool: driver.Tool{Name: "note"}, Run: l.remember},
+			hosttest.Tool{Tool: driver.Tool{Name: checkpoint.LoadTool}, Run: l.load}),
 		Hooks: map[string]func(context.Context, *hosttest.Call) ([]byte, error){
 			"session_open": l.hook(true), "session_restore": l.hook(true), "session_close": l.hook(false),
 		},
@@ -55,7 +55,7 @@ func newStoringLauncher() *storingLauncher {
 	return l
 }
 
-func (l *storingLauncher) Launch(ctx context.Context, spec host.Spec, serve host.ToolServer) (host.Worker, error) {
+func (l *storingLauncher) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
 	w, err := l.Launcher.Launch(ctx, spec, serve)
 	if fake, ok := w.(*hosttest.Worker); ok {
 		return storingWorker{fake, l}, nil
@@ -132,12 +132,12 @@ func (l *storingLauncher) load(ctx context.Context, c *hosttest.Call) (_ []byte,
 }
 
 // serveMemory answers a request that takes no slot.
-func (l *storingLauncher) serveMemory(w host.WorkerID, inv host.Invocation) (result []byte, err error) {
+func (l *storingLauncher) serveMemory(w driver.WorkerID, inv driver.Invocation) (result []byte, err error) {
 	var r struct {
-		Session host.SessionID `msgpack:"session"`
-		Stay    uint64         `msgpack:"stay"`
-		Ticket  []byte         `msgpack:"ticket"`
-		Small   int            `msgpack:"small"`
+		Session driver.SessionID `msgpack:"session"`
+		Stay    uint64           `msgpack:"stay"`
+		Ticket  []byte           `msgpack:"ticket"`
+		Small   int              `msgpack:"small"`
 	}
 	if err := msgpack.Unmarshal(inv.Payload, &r); err != nil {
 		return nil, err
@@ -162,13 +162,13 @@ type storingWorker struct {
 	launcher *storingLauncher
 }
 
-func (w storingWorker) Description() host.Description {
+func (w storingWorker) Description() driver.Description {
 	d := w.Worker.Description()
-	d.Tools = slices.DeleteFunc(d.Tools, func(t host.Tool) bool { return t.Name == checkpoint.LoadTool })
+	d.Tools = slices.DeleteFunc(d.Tools, func(t driver.Tool) bool { return t.Name == checkpoint.LoadTool })
 	return d
 }
 
-func (w storingWorker) Start(ctx context.Context, inv host.Invocation) (host.Running, error) {
+func (w storingWorker) Start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
 	if inv.Tool == checkpoint.LoadTool || !strings.HasPrefix(inv.Tool, checkpoint.ToolPrefix) {
 		return w.Worker.Start(ctx, inv)
 	}
@@ -187,8 +187,8 @@ type answeredWith struct {
 	result []byte
 }
 
-func (a answeredWith) Recv(context.Context) (host.Message, error) {
-	return host.Message{Last: true, Payload: a.result}, a.err
+func (a answeredWith) Recv(context.Context) (driver.Message, error) {
+	return driver.Message{Last: true, Payload: a.result}, a.err
 }
 
 // pipeListener stands for the store's socket, on which the fake clock would never advance.

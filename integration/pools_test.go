@@ -11,8 +11,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -38,7 +39,7 @@ func pooled(t *testing.T, class string, workers int, set ...string) *embed.Host 
 
 // atRest waits until no slot is taken and no call waits: a cancelled tool goes on for
 // a moment after its caller has left.
-func atRest(t *testing.T, sp *embed.Host) host.PoolStatus {
+func atRest(t *testing.T, sp *embed.Host) pool.Status {
 	t.Helper()
 	deadline := time.Now().Add(patience)
 	for {
@@ -123,10 +124,10 @@ type counts struct {
 }
 
 // countsOf asks every worker, by as many calls at once as there are slots.
-func countsOf(t *testing.T, sp *embed.Host, slots int) map[host.WorkerID]counts {
+func countsOf(t *testing.T, sp *embed.Host, slots int) map[driver.WorkerID]counts {
 	t.Helper()
 	var mu sync.Mutex
-	seen := map[host.WorkerID]counts{}
+	seen := map[driver.WorkerID]counts{}
 	var group sync.WaitGroup
 	for range slots * len(sp.Workers("")) {
 		group.Go(func() {
@@ -143,13 +144,13 @@ func countsOf(t *testing.T, sp *embed.Host, slots int) map[host.WorkerID]counts 
 	return seen
 }
 
-func countsAt(ctx context.Context, sp *embed.Host) (host.WorkerID, counts, error) {
+func countsAt(ctx context.Context, sp *embed.Host) (driver.WorkerID, counts, error) {
 	var c counts
 	args, err := values.Encode(map[string]any{"seconds": 0.3})
 	if err != nil {
 		return "", c, err
 	}
-	call, err := sp.Invoke(ctx, host.Request{Tool: "counted", Payload: args})
+	call, err := sp.Invoke(ctx, driver.Request{Tool: "counted", Payload: args})
 	if err != nil {
 		return "", c, err
 	}

@@ -22,9 +22,6 @@ type DeadHost struct {
 	Instance string // what its workers' tokens begin with
 }
 
-// Estate is the earlier name of [DeadHost].
-type Estate = DeadHost
-
 // Adopt takes over the workers of a host of this machine that is dead, while its shim still
 // keeps them. The workers that can be reattached and for which keep returns true become survivors,
 // as [Launcher.Survivors] lists them, and are returned. All others are ended first. Only when

@@ -14,6 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -25,16 +26,16 @@ type engine struct {
 	*host.Host
 
 	mu     sync.Mutex
-	events []host.Event
+	events []pool.Event
 	news   chan struct{} // closed and renewed with each event
 }
 
-func newEngine(t *testing.T, change func(*host.PoolConfig)) *engine {
+func newEngine(t *testing.T, change func(*pool.Config)) *engine {
 	t.Helper()
 	e := &engine{T: t, news: make(chan struct{})}
-	pool := host.PoolConfig{Name: "ml", Command: spec(t, dangerous).Command, Size: 1, QueueTimeout: patience, StartTimeout: patience}
-	change(&pool)
-	h, err := host.New(host.Config{Launcher: launcher(t), Pools: []host.PoolConfig{pool}, Events: e.note, CallTimeout: patience})
+	conf := pool.Config{Name: "ml", Command: spec(t, dangerous).Command, Size: 1, QueueTimeout: patience, StartTimeout: patience}
+	change(&conf)
+	h, err := host.New(host.Config{Launcher: launcher(t), Pools: []pool.Config{conf}, Events: e.note, CallTimeout: patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +55,7 @@ func newEngine(t *testing.T, change func(*host.PoolConfig)) *engine {
 	return e
 }
 
-func (e *engine) note(ev host.Event) {
+func (e *engine) note(ev pool.Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.events = append(e.events, ev)
@@ -63,7 +64,7 @@ func (e *engine) note(ev host.Event) {
 }
 
 // await waits for the n-th event of a kind.
-func (e *engine) await(kind host.EventKind, n int) host.Event {
+func (e *engine) await(kind pool.EventKind, n int) pool.Event {
 	e.Helper()
 	late := time.After(patience)
 	for {
@@ -79,13 +80,13 @@ func (e *engine) await(kind host.EventKind, n int) host.Event {
 	}
 }
 
-func (e *engine) told(kind host.EventKind) ([]host.Event, <-chan struct{}) {
+func (e *engine) told(kind pool.EventKind) ([]pool.Event, <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(e.events), func(ev host.Event) bool { return ev.Kind != kind }), e.news
+	return slices.DeleteFunc(slices.Clone(e.events), func(ev pool.Event) bool { return ev.Kind != kind }), e.news
 }
 
-func (e *engine) wantNone(kind host.EventKind) {
+func (e *engine) wantNone(kind pool.EventKind) {
 	e.Helper()
 	if got, _ := e.told(kind); len(got) > 0 {
 		e.Errorf("events %s: %+v", kind, got)
@@ -163,18 +164,18 @@ def break_device():
 `
 
 // nimble finds hung workers quickly.
-func nimble(p *host.PoolConfig) {
-	p.Heartbeat = host.Heartbeat{Interval: 200 * time.Millisecond, Timeout: 500 * time.Millisecond}
+func nimble(p *pool.Config) {
+	p.Heartbeat = pool.Heartbeat{Interval: 200 * time.Millisecond, Timeout: 500 * time.Millisecond}
 }
 
 func TestSegfaultTaintsItsSeat(t *testing.T) {
 	t.Parallel()
-	e := newEngine(t, func(p *host.PoolConfig) { p.Barrier.Taint = 2 * time.Second })
+	e := newEngine(t, func(p *pool.Config) { p.Barrier.Taint = 2 * time.Second })
 	_, err := e.call(t.Context(), driver.Request{Tool: "segfault"}, nil)
 	if errdefs.ReasonOf(err) != errdefs.WorkerCrashed || !errdefs.MayHaveRun(err) {
 		t.Fatalf("a segfault gave %v", err)
 	}
-	tainted, ready := e.await(host.EventWorkerTainted, 1), e.await(host.EventWorkerReady, 2)
+	tainted, ready := e.await(pool.EventWorkerTainted, 1), e.await(pool.EventWorkerReady, 2)
 	if empty := ready.At.Sub(tainted.At); empty < 2*time.Second {
 		t.Errorf("the seat was empty for %s, want 2 s", empty)
 	}
@@ -182,30 +183,30 @@ func TestSegfaultTaintsItsSeat(t *testing.T) {
 
 func TestIdempotentCallSurvivesTheSegfaultOfItsWorker(t *testing.T) {
 	t.Parallel()
-	e := newEngine(t, func(p *host.PoolConfig) { p.Size = 2 })
+	e := newEngine(t, func(p *pool.Config) { p.Size = 2 })
 	mark := filepath.Join(t.TempDir(), "mark")
 	if _, err := e.call(t.Context(), driver.Request{Tool: "segfault_once", Idempotent: true}, map[string]any{"path": mark}); err != nil {
 		t.Errorf("the second worker should have answered: %v", err)
 	}
-	if ev := e.await(host.EventCallRetried, 1); ev.Reason != errdefs.WorkerCrashed {
+	if ev := e.await(pool.EventCallRetried, 1); ev.Reason != errdefs.WorkerCrashed {
 		t.Errorf("retried because of %s", ev.Reason)
 	}
 }
 
 func TestExceptionThatTheBarrierNamesReplacesItsWorker(t *testing.T) {
 	t.Parallel()
-	e := newEngine(t, func(p *host.PoolConfig) { p.Barrier.ErrorTypes = []string{"RuntimeError: CUDA error"} })
+	e := newEngine(t, func(p *pool.Config) { p.Barrier.ErrorTypes = []string{"RuntimeError: CUDA error"} })
 	w, err := e.call(t.Context(), driver.Request{Tool: "break_device"}, nil)
 	if errdefs.ReasonOf(err) != errdefs.PythonException {
 		t.Fatal(err)
 	}
-	if ev := e.await(host.EventWorkerTainted, 1); ev.Worker != w || !strings.Contains(ev.Detail, "Broken") {
+	if ev := e.await(pool.EventWorkerTainted, 1); ev.Worker != w || !strings.Contains(ev.Detail, "Broken") {
 		t.Errorf("event %+v", ev)
 	}
 	if again := e.must("echo", nil); again == w {
 		t.Error("the tainted worker runs calls still")
 	}
-	e.wantNone(host.EventWorkerDied)
+	e.wantNone(pool.EventWorkerDied)
 }
 
 func TestToolThatHoldsTheInterpreterIsNotTakenForHung(t *testing.T) {
@@ -219,7 +220,7 @@ func TestToolThatHoldsTheInterpreterIsNotTakenForHung(t *testing.T) {
 	if got := e.must("echo", nil); got != w {
 		t.Errorf("%s was replaced", w)
 	}
-	e.wantNone(host.EventWorkerHung)
+	e.wantNone(pool.EventWorkerHung)
 }
 
 func TestIdleWorkerThatNoLongerReadsIsReplaced(t *testing.T) {
@@ -227,7 +228,7 @@ func TestIdleWorkerThatNoLongerReadsIsReplaced(t *testing.T) {
 	t.Parallel()
 	e := newEngine(t, nimble)
 	w := e.must("leave_a_thread_that_holds", map[string]any{"seconds": 3600})
-	if ev := e.await(host.EventWorkerHung, 1); ev.Worker != w || ev.Reason != errdefs.WorkerHung {
+	if ev := e.await(pool.EventWorkerHung, 1); ev.Worker != w || ev.Reason != errdefs.WorkerHung {
 		t.Errorf("event %+v", ev)
 	}
 	if again := e.must("echo", nil); again == w {
@@ -238,7 +239,7 @@ func TestIdleWorkerThatNoLongerReadsIsReplaced(t *testing.T) {
 func TestOverrunSaysWhichLayerFoundIt(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEngine(t, func(*host.PoolConfig) {})
+	e := newEngine(t, func(*pool.Config) {})
 	for tool, want := range map[string]string{"spin": "deadline", "hold": "deadline passed"} { // on a busy machine the host may find spin's first
 		e.must("echo", nil)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
@@ -377,7 +378,7 @@ class Crowd(Adapter):
 // crowded is an engine with one worker of the crowd, and a short grace.
 func crowded(t *testing.T) *engine {
 	t.Helper()
-	return newEngine(t, func(p *host.PoolConfig) {
+	return newEngine(t, func(p *pool.Config) {
 		p.Command, p.CancelGrace = spec(t, crowd).Command, 100*time.Millisecond
 	})
 }
@@ -414,7 +415,7 @@ func TestCancelsOfABusyWorkerHarmNobody(t *testing.T) {
 		}
 	}
 	e.begin("compute", 12)
-	e.wantNone(host.EventWorkerKilled)
+	e.wantNone(pool.EventWorkerKilled)
 }
 
 func TestToolThatDoesNotStopIsEndedBesideBusyOnes(t *testing.T) {
@@ -423,5 +424,5 @@ func TestToolThatDoesNotStopIsEndedBesideBusyOnes(t *testing.T) {
 	e := crowded(t)
 	e.begin("compute", 4)
 	e.begin("go_on", 1)[0].Close()
-	e.await(host.EventWorkerKilled, 1)
+	e.await(pool.EventWorkerKilled, 1)
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -69,7 +68,7 @@ func (l *logged) String() string {
 }
 
 // starved starts workers under limits, by rlimits alone, and gives what was logged.
-func starved(t *testing.T, limits driver.Limits, workers ...host.WorkerID) ([]driver.Worker, *logged) {
+func starved(t *testing.T, limits driver.Limits, workers ...driver.WorkerID) ([]driver.Worker, *logged) {
 	t.Helper()
 	dir, err := os.MkdirTemp("/tmp", "sp") //nolint:usetesting // t.TempDir is too long for a socket
 	if err != nil {

@@ -22,7 +22,9 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -57,7 +59,7 @@ func startAt(t *testing.T, socket string, cfg rpc.Config, tools ...hosttest.Tool
 	t.Helper()
 	engine, err := host.New(host.Config{
 		Node: "n1", Launcher: &hosttest.Launcher{Tools: tools, Slots: 8}, ShutdownTimeout: -1,
-		Pools: []host.PoolConfig{{Name: "main", Size: 2, Command: host.Command{Path: "fake"}}},
+		Pools: []pool.Config{{Name: "main", Size: 2, Command: driver.Command{Path: "fake"}}},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -94,7 +96,7 @@ func (r *testHost) dial(t *testing.T) *client.Client {
 }
 
 func tool(name string, run func(ctx context.Context, call *hosttest.Call) ([]byte, error)) hosttest.Tool {
-	return hosttest.Tool{Tool: host.Tool{Name: name}, Run: run}
+	return hosttest.Tool{Tool: driver.Tool{Name: name}, Run: run}
 }
 
 func echo() hosttest.Tool {
@@ -117,7 +119,7 @@ func pack(v any) []byte {
 }
 
 func TestCallTravelsWithAllThatItSays(t *testing.T) {
-	var seen atomic.Pointer[host.Invocation]
+	var seen atomic.Pointer[driver.Invocation]
 	r := start(t, tool("echo", func(_ context.Context, call *hosttest.Call) ([]byte, error) {
 		seen.Store(&call.Invocation)
 		return call.Payload, nil
@@ -329,7 +331,7 @@ func TestHostThatIsNotThereIsUnreachableAndRanNothing(t *testing.T) {
 func TestStreamGivesChunksInOrderAndProgress(t *testing.T) {
 	c := start(t, tool("count", func(ctx context.Context, call *hosttest.Call) ([]byte, error) {
 		for i := range 100 {
-			if err := errors.Join(call.Report(ctx, host.Progress{Done: float64(i), Total: 100, Message: "at"}), call.Emit(ctx, pack(i))); err != nil {
+			if err := errors.Join(call.Report(ctx, driver.Progress{Done: float64(i), Total: 100, Message: "at"}), call.Emit(ctx, pack(i))); err != nil {
 				return nil, err
 			}
 		}
@@ -412,7 +414,7 @@ func TestSlowReaderHoldsTheToolBack(t *testing.T) {
 
 func sum() hosttest.Tool {
 	return hosttest.Tool{
-		Tool: host.Tool{Name: "sum", InputStream: "numbers"},
+		Tool: driver.Tool{Name: "sum", InputStream: "numbers"},
 		Run: func(ctx context.Context, call *hosttest.Call) ([]byte, error) {
 			total := 0
 			for {

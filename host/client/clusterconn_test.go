@@ -13,8 +13,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -33,7 +33,7 @@ func several(t *testing.T, n int, owner *atomic.Pointer[string]) []*node {
 	var all []*node
 	for range n {
 		one := &node{}
-		one.testHost = startWith(t, rpc.Config{Owner: func(host.SessionID) string {
+		one.testHost = startWith(t, rpc.Config{Owner: func(driver.SessionID) string {
 			if owner == nil || owner.Load() == nil || *owner.Load() == "unix:"+one.socket {
 				return ""
 			}

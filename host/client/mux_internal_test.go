@@ -19,7 +19,9 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -40,8 +42,8 @@ func newLocalClient(t *testing.T, cfg rpc.Config) *localClient {
 	t.Helper()
 	c := &localClient{t: t, began: make(chan struct{}, 1), stopped: make(chan struct{}, 1), gate: make(chan struct{})}
 	engine, err := host.New(host.Config{
-		Launcher: &hosttest.Launcher{Tools: []hosttest.Tool{{Tool: host.Tool{Name: "echo"}, Run: c.echo}}},
-		Pools:    []host.PoolConfig{{Size: 2, QueueSize: 20_000, Command: host.Command{Path: "fake"}}},
+		Launcher: &hosttest.Launcher{Tools: []hosttest.Tool{{Tool: driver.Tool{Name: "echo"}, Run: c.echo}}},
+		Pools:    []pool.Config{{Size: 2, QueueSize: 20_000, Command: driver.Command{Path: "fake"}}},
 	})
 	if err != nil {
 		t.Fatal(err)

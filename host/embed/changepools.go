@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -13,7 +13,7 @@ import (
 const poolsKnob = "pools"
 
 // changePools adds and removes pools, with their metrics, so that the host has the given ones.
-func (h *Host) changePools(ctx context.Context, pools []host.PoolConfig) error {
+func (h *Host) changePools(ctx context.Context, pools []pool.Config) error {
 	h.telemetry.SetPools(append(h.poolNames(), namesOf(pools)...))
 	err := h.engine.ChangePools(ctx, pools)
 	h.telemetry.SetPools(h.poolNames())
@@ -22,7 +22,7 @@ func (h *Host) changePools(ctx context.Context, pools []host.PoolConfig) error {
 
 // reloadPools gives the host the pools of a configuration that was read again, and notes in out what
 // came of that. It returns the pools that the host has then.
-func (h *Host) reloadPools(ctx context.Context, next settings, out *config.Reload) []host.PoolConfig {
+func (h *Host) reloadPools(ctx context.Context, next settings, out *config.Reload) []pool.Config {
 	had, wanted := h.poolNames(), namesOf(next.pools)
 	added, removed := missingFrom(had, wanted), missingFrom(wanted, had)
 	if len(added)+len(removed) == 0 {
@@ -60,16 +60,16 @@ func poolChanges(added, removed []string, effect config.Effect) (all []config.Ch
 // poolNames lists the pools that take calls now.
 func (h *Host) poolNames() []string { return h.engine.Pools() }
 
-func (s *settings) pool(name string) (_ host.PoolConfig, found bool) {
+func (s *settings) pool(name string) (_ pool.Config, found bool) {
 	for _, p := range s.pools {
 		if p.Name == name {
 			return p, true
 		}
 	}
-	return host.PoolConfig{}, false
+	return pool.Config{}, false
 }
 
-func namesOf(pools []host.PoolConfig) (all []string) {
+func namesOf(pools []pool.Config) (all []string) {
 	for _, p := range pools {
 		all = append(all, p.Name)
 	}

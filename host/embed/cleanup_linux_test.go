@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
 
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
@@ -109,10 +109,10 @@ func record(t *testing.T, data, worker string, pid int, boot string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	id := ledger.Identity{Process: host.Process{PID: pid, StartTime: started}, Boot: boot}
+	id := ledger.Identity{Process: driver.Process{PID: pid, StartTime: started}, Boot: boot}
 	for _, err := range []error{
-		l.Intend(ledger.Record{Worker: host.WorkerID(worker), Token: instance + "00000000000000ab", Pool: "p"}),
-		l.Identify(host.WorkerID(worker), id), l.Close(),
+		l.Intend(ledger.Record{Worker: driver.WorkerID(worker), Token: instance + "00000000000000ab", Pool: "p"}),
+		l.Identify(driver.WorkerID(worker), id), l.Close(),
 	} {
 		if err != nil {
 			t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/events"
 	"github.com/snakepit-go/snakepit/host/internal/deploy"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -114,8 +115,8 @@ func (d *deployedPools) checkJobs(ctx context.Context, r deploy.Release, pool st
 }
 
 // changedPools lists the pools that get other code.
-func (d *deployedPools) changedPools(next settings) []host.PoolConfig {
-	return slices.DeleteFunc(slices.Clone(next.pools), func(p host.PoolConfig) bool {
+func (d *deployedPools) changedPools(next settings) []pool.Config {
+	return slices.DeleteFunc(slices.Clone(next.pools), func(p pool.Config) bool {
 		now, _ := d.h.applied.Load().pool(p.Name)
 		return reflect.DeepEqual(now.Command, p.Command)
 	})
@@ -189,8 +190,8 @@ func (d *deployedPools) Switch(ctx context.Context, r deploy.Release, warn func(
 	if err != nil {
 		return err
 	}
-	replace := func(ctx context.Context, pools []host.PoolConfig) error { return d.replaceWorkers(ctx, pools, warn) }
-	steps := []func(context.Context, []host.PoolConfig) error{replace, h.changePools}
+	replace := func(ctx context.Context, pools []pool.Config) error { return d.replaceWorkers(ctx, pools, warn) }
+	steps := []func(context.Context, []pool.Config) error{replace, h.changePools}
 	if len(missingFrom(h.poolNames(), namesOf(next.pools))) > 0 {
 		slices.Reverse(steps)
 	}
@@ -208,7 +209,7 @@ func (d *deployedPools) Switch(ctx context.Context, r deploy.Release, warn func(
 
 // replaceWorkers reconfigures the pools that the engine has. A pool whose reload ends early gets its
 // former command back, but keeps the workers that were replaced. The next call replaces those.
-func (d *deployedPools) replaceWorkers(ctx context.Context, pools []host.PoolConfig, warn func(string)) error {
+func (d *deployedPools) replaceWorkers(ctx context.Context, pools []pool.Config, warn func(string)) error {
 	changes, err := d.h.engine.Reconfigure(ctx, pools)
 	for _, c := range changes {
 		warn(c.Warning)
@@ -220,7 +221,7 @@ func (d *deployedPools) replaceWorkers(ctx context.Context, pools []host.PoolCon
 	if err != nil {
 		return err
 	}
-	opts := host.ReloadOptions{Progress: func(step host.ReloadProgress) { warn(step.Warning) }}
+	opts := host.ReloadOptions{Progress: func(step pool.ReloadProgress) { warn(step.Warning) }}
 	for _, p := range pools {
 		if !d.mixed[p.Name] {
 			continue
@@ -273,7 +274,7 @@ func (h *Host) buildRelease(ctx context.Context, r deploy.Release) (settings, er
 	if next, err = withEnvironments(ctx, h.cfg, next); err != nil {
 		return next, err
 	}
-	next.pools = append(next.pools, slices.DeleteFunc(slices.Clone(was.pools), func(p host.PoolConfig) bool { return changes(p.Name) })...)
+	next.pools = append(next.pools, slices.DeleteFunc(slices.Clone(was.pools), func(p pool.Config) bool { return changes(p.Name) })...)
 	return next, next.checkOpenFiles(maxOpenFiles())
 }
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/durability"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -39,7 +39,7 @@ type loadFailure struct {
 }
 
 // tryPool runs the trial of a pool, without devices if the old workers have them all.
-func (h *Host) tryPool(ctx context.Context, p host.PoolConfig, checkpoints *durability.Trial) (t *poolTrial, lacksGPU bool, err error) {
+func (h *Host) tryPool(ctx context.Context, p pool.Config, checkpoints *durability.Trial) (t *poolTrial, lacksGPU bool, err error) {
 	spec := driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
 	t = &poolTrial{launcher: h.launcher, spec: spec, checkpoints: checkpoints}
 	err = t.run(ctx)

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -330,7 +330,7 @@ func TestReloadAfterARestartLetsTheOldCodeFinishItsCall(t *testing.T) {
 	reloaded := make(chan error, 1)
 	go func() { reloaded <- sp.Reload(t.Context(), "", nil) }()
 	awaitFact(t, "a new worker serves", func() bool {
-		return slices.ContainsFunc(sp.Workers(""), func(w host.WorkerStatus) bool { return w.Process.PID != old && w.State == host.WorkerReady })
+		return slices.ContainsFunc(sp.Workers(""), func(w pool.WorkerStatus) bool { return w.Process.PID != old && w.State == pool.WorkerReady })
 	})
 	r.wantResult(sp, "job")
 	if err := <-reloaded; err != nil {
@@ -350,7 +350,7 @@ func TestQueuedJobsOutliveADetach(t *testing.T) {
 	jobs := map[string]driver.SessionID{"plain": "", "behind": "ann"}
 	for job, session := range jobs {
 		args, _ := snakepit.EncodeArgs(workArgs{Job: job})
-		call, err := sp.Invoke(t.Context(), host.Request{Tool: "work", Payload: args, CallID: job, Named: true, Job: driver.JobStart, Session: session})
+		call, err := sp.Invoke(t.Context(), driver.Request{Tool: "work", Payload: args, CallID: job, Named: true, Job: driver.JobStart, Session: session})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -375,7 +375,7 @@ func TestNewJobOfASessionOvertakesNoneThatOutlivedADetach(t *testing.T) {
 	sp := r.start()
 	add := func(id string, session driver.SessionID) {
 		args, _ := snakepit.EncodeArgs(map[string]string{"item": id})
-		call, err := sp.Invoke(t.Context(), host.Request{Tool: "add", Payload: args, CallID: id, Named: true, Job: driver.JobStart, Session: session})
+		call, err := sp.Invoke(t.Context(), driver.Request{Tool: "add", Payload: args, CallID: id, Named: true, Job: driver.JobStart, Session: session})
 		if err == nil {
 			_, err = call.Recv(t.Context())
 		}

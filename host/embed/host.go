@@ -14,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/backups"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/inprocess"
 	"github.com/snakepit-go/snakepit/host/internal/activity"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
@@ -25,6 +26,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/storedjobs"
 	"github.com/snakepit-go/snakepit/host/internal/upgrade"
 	"github.com/snakepit-go/snakepit/host/logging"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/telemetry"
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/host/web"
@@ -333,7 +335,7 @@ func (h *Host) Record() Record { return h.record }
 func (h *Host) Status() host.Status { return h.engine.Status() }
 
 // Workers lists the workers of a pool; those of all pools if pool is empty.
-func (h *Host) Workers(pool string) []host.WorkerStatus { return h.engine.Workers(pool) }
+func (h *Host) Workers(pool string) []pool.WorkerStatus { return h.engine.Workers(pool) }
 
 // Sessions lists the sessions of a pool, sorted by id; those of all pools if pool is
 // empty.
@@ -351,12 +353,12 @@ func (h *Host) SessionDetails(ctx context.Context, id string) (host.SessionDetai
 	if err := h.refuseEnded(); err != nil {
 		return host.SessionDetails{}, err
 	}
-	return h.engine.SessionDetails(ctx, host.SessionID(id))
+	return h.engine.SessionDetails(ctx, driver.SessionID(id))
 }
 
 // Invoke starts a call whose arguments are encoded already. The caller reads the call's
 // messages and closes it.
-func (h *Host) Invoke(ctx context.Context, req host.Request) (*host.Call, error) {
+func (h *Host) Invoke(ctx context.Context, req driver.Request) (*host.Call, error) {
 	if err := h.refuseEnded(); err != nil {
 		return nil, err
 	}

@@ -64,16 +64,16 @@ func (h *Host) misfits(ctx context.Context, pool string, before []driver.Offered
 }
 
 // reloadBesideJobs reloads a pool. If waiting jobs don't fit its tools afterwards, its last step is told again with that warning.
-func (h *Host) reloadBesideJobs(ctx context.Context, pool string, opts host.ReloadOptions) error {
-	before, last := h.engine.Tools(pool), host.ReloadProgress{Pool: pool}
-	tell := func(step host.ReloadProgress) {
+func (h *Host) reloadBesideJobs(ctx context.Context, name string, opts host.ReloadOptions) error {
+	before, last := h.engine.Tools(name), pool.ReloadProgress{Pool: name}
+	tell := func(step pool.ReloadProgress) {
 		last = step
 		if opts.Progress != nil {
 			opts.Progress(step)
 		}
 	}
-	err := h.reloadPool(ctx, pool, host.ReloadOptions{Progress: tell})
-	last.Worker, last.Warning = "", h.warnOfMisfits(ctx, pool, before)
+	err := h.reloadPool(ctx, name, host.ReloadOptions{Progress: tell})
+	last.Worker, last.Warning = "", h.warnOfMisfits(ctx, name, before)
 	if last.Warning != "" {
 		tell(last)
 	}

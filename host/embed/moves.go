@@ -3,7 +3,7 @@ package embed
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -16,7 +16,7 @@ type Rebalance = rpc.Rebalance
 // the node that had the session, which is the same one if there was nothing to move.
 // Errors: conflict for a host that isn't a node of a cluster; those of
 // rpc.Mover.MoveSession.
-func (h *Host) MoveSession(ctx context.Context, id host.SessionID, node string) (from string, err error) {
+func (h *Host) MoveSession(ctx context.Context, id driver.SessionID, node string) (from string, err error) {
 	m, err := h.mover()
 	if err != nil {
 		return "", err

@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/cluster/link"
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/balance"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/internal/slow"
@@ -264,8 +264,8 @@ func TestProgramsMoveSessionsToNodesOfTheirChoice(t *testing.T) {
 	if from, err := second.MoveSession(t.Context(), "s4", second.Cluster().ID()); err != nil || from != first.Cluster().ID() {
 		t.Errorf("from %s, %v", from, err)
 	}
-	var moved []host.Shift
-	err := second.Rebalance(t.Context(), embed.Rebalance{Done: func(s host.Shift, err error) {
+	var moved []balance.Shift
+	err := second.Rebalance(t.Context(), embed.Rebalance{Done: func(s balance.Shift, err error) {
 		if err != nil {
 			t.Error(err)
 		}

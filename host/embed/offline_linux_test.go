@@ -11,7 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/cluster/link"
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -24,7 +24,7 @@ func recorded(t *testing.T, dir, session string) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.OpenSession(t.Context(), host.Session{ID: host.SessionID(session), Pool: "p"}); err != nil {
+	if _, err := n.OpenSession(t.Context(), driver.Session{ID: driver.SessionID(session), Pool: "p"}); err != nil {
 		t.Fatal(err)
 	}
 	var backup bytes.Buffer

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/adapters/python/environment"
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/pool"
 )
 
 const outdatedText = "the workers keep their packages, and the pool's requirements ask for others: run `snakepit reload --config`"
@@ -40,8 +40,8 @@ func (h *Host) reportOutdatedEnvironments(ctx context.Context, name string) {
 }
 
 // isOutdated reports whether a pool runs in another environment than wanted.
-func (s *settings) isOutdated(pool string, wanted environment.Environment) bool {
-	i := slices.IndexFunc(s.pools, func(p host.PoolConfig) bool { return p.Name == pool })
+func (s *settings) isOutdated(name string, wanted environment.Environment) bool {
+	i := slices.IndexFunc(s.pools, func(p pool.Config) bool { return p.Name == name })
 	if i < 0 || wanted.Dir == "" && !wanted.Missing {
 		return false
 	}

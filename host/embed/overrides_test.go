@@ -11,15 +11,15 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// pool is how the one pool of a host is.
-func pool(sp *embed.Host) host.PoolStatus { return sp.Status().Pools[0] }
+// poolStatus is how the one pool of a host is.
+func poolStatus(sp *embed.Host) pool.Status { return sp.Status().Pools[0] }
 
 // overridden are the knobs that are set for all hosts and hold on this one.
 func overridden(sp *embed.Host) string {
@@ -49,15 +49,15 @@ func TestKnobsSetForAllHostsOutliveAReloadAndAStart(t *testing.T) {
 	if err != nil || set["pool_size"] != "2" || len(set) != 2 || len(odd) != 0 {
 		t.Fatalf("%v, %v, %v", set, odd, err)
 	}
-	await(t, "two workers", func() bool { return pool(sp).Ready == 2 && overridden(sp) == "max_workers=5 pool_size=2" })
+	await(t, "two workers", func() bool { return poolStatus(sp).Ready == 2 && overridden(sp) == "max_workers=5 pool_size=2" })
 	if !slices.Contains(readyWorkers(sp), old) {
 		t.Error("the worker that was there was replaced")
 	}
 
 	f.write(t, "adapter: adapter.py:Tools\npool_size: 3\nqueue_size: 7\n")
 	got, err := sp.ReloadConfig(t.Context())
-	if err != nil || len(got.Changes) != 1 || got.Changes[0].Knob != "queue_size" || pool(sp).Size != 2 {
-		t.Errorf("a reload: %+v, %v; size %d", got, err, pool(sp).Size)
+	if err != nil || len(got.Changes) != 1 || got.Changes[0].Knob != "queue_size" || poolStatus(sp).Size != 2 {
+		t.Errorf("a reload: %+v, %v; size %d", got, err, poolStatus(sp).Size)
 	}
 	st, err := c.Status(t.Context())
 	if err != nil || st.GetPools()[0].GetOverrides()["pool_size"] != "2" {
@@ -68,13 +68,13 @@ func TestKnobsSetForAllHostsOutliveAReloadAndAStart(t *testing.T) {
 	}
 
 	sp = start(t, cfg)
-	if pool(sp).Size != 2 || pool(sp).Ready != 2 || overridden(sp) != "max_workers=5 pool_size=2" {
-		t.Errorf("started again: size %d, %s", pool(sp).Size, overridden(sp))
+	if poolStatus(sp).Size != 2 || poolStatus(sp).Ready != 2 || overridden(sp) != "max_workers=5 pool_size=2" {
+		t.Errorf("started again: size %d, %s", poolStatus(sp).Size, overridden(sp))
 	}
 	if removed, err := sp.UnsetPoolOverrides(t.Context(), "default", "default_pool_size", "queue_size"); err != nil || !slices.Equal(removed, []string{"pool_size"}) {
 		t.Errorf("unset %v, %v", removed, err)
 	}
-	await(t, "three workers, as the file has it", func() bool { return pool(sp).Ready == 3 })
+	await(t, "three workers, as the file has it", func() bool { return poolStatus(sp).Ready == 3 })
 	if removed, err := sp.UnsetPoolOverrides(t.Context(), "default"); err != nil || !slices.Equal(removed, []string{"max_workers"}) || len(sp.PoolOverrides()) != 0 {
 		t.Errorf("unset %v, %v; left %v", removed, err, sp.PoolOverrides())
 	}
@@ -131,14 +131,14 @@ func TestKnobsThatNeedEachOtherAreSetAndUnsetTogether(t *testing.T) {
 	if _, err := sp.SetPoolOverrides(t.Context(), "default", map[string]string{"min_size": "1", "max_size": "3"}); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "both bounds", func() bool { return pool(sp).MinSize == 1 && pool(sp).MaxSize == 3 })
+	await(t, "both bounds", func() bool { return poolStatus(sp).MinSize == 1 && poolStatus(sp).MaxSize == 3 })
 	if _, err := sp.UnsetPoolOverrides(t.Context(), "default", "max_size"); errdefs.ReasonOf(err) != errdefs.InvalidConfig || !strings.Contains(err.Error(), "min_size") {
 		t.Errorf("unset of what another needs: %v", err)
 	}
 	if removed, err := sp.UnsetPoolOverrides(t.Context(), "default"); err != nil || len(removed) != 2 {
 		t.Errorf("unset %v, %v", removed, err)
 	}
-	await(t, "the fixed size", func() bool { return pool(sp).MinSize == 2 && pool(sp).MaxSize == 2 })
+	await(t, "the fixed size", func() bool { return poolStatus(sp).MinSize == 2 && poolStatus(sp).MaxSize == 2 })
 }
 
 func TestAHostThatKeepsNothingHasNoKnobsForAll(t *testing.T) {
@@ -184,7 +184,7 @@ func TestAHostNamesTheKnobsThatItCannotTakeAndTakesTheRest(t *testing.T) {
 	if err := sp.Cluster().SetPoolOverride(t.Context(), "elsewhere", map[string]string{"queue_size": "3"}); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "what it can take", func() bool { return overridden(sp) == "pool_size=5 queue_size=3" && pool(sp).Ready == 2 })
+	await(t, "what it can take", func() bool { return overridden(sp) == "pool_size=5 queue_size=3" && poolStatus(sp).Ready == 2 })
 	await(t, "its warnings", func() bool {
 		text := log.String()
 		return strings.Contains(text, "override: min_size: ") && strings.Contains(text, "override: warp_factor: ") && strings.Contains(text, "override: pool_size: it's more than max_workers")
@@ -198,15 +198,15 @@ func TestAHostNamesTheKnobsThatItCannotTakeAndTakesTheRest(t *testing.T) {
 		t.Fatal(err)
 	}
 	sp = start(t, cfg)
-	if overridden(sp) != "pool_size=5 queue_size=3" || pool(sp).Size != 2 {
-		t.Errorf("started again: size %d, %s", pool(sp).Size, overridden(sp))
+	if overridden(sp) != "pool_size=5 queue_size=3" || poolStatus(sp).Size != 2 {
+		t.Errorf("started again: size %d, %s", poolStatus(sp).Size, overridden(sp))
 	}
 	for _, name := range []string{"default", "elsewhere"} {
 		if _, err := sp.UnsetPoolOverrides(t.Context(), name); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	await(t, "its own size", func() bool { return pool(sp).Size == 1 && len(sp.PoolOverrides()) == 0 })
+	await(t, "its own size", func() bool { return poolStatus(sp).Size == 1 && len(sp.PoolOverrides()) == 0 })
 }
 
 func TestKnobsReachAllNodesAndWaitForAMajority(t *testing.T) {
@@ -219,7 +219,7 @@ func TestKnobsReachAllNodesAndWaitForAMajority(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, sp := range []*embed.Host{first, second} {
-		await(t, "two workers", func() bool { return pool(sp).Ready == 2 && overridden(sp) == "pool_size=2" })
+		await(t, "two workers", func() bool { return poolStatus(sp).Ready == 2 && overridden(sp) == "pool_size=2" })
 	}
 	if err := first.Close(); err != nil { // which alone votes
 		t.Fatal(err)
@@ -227,7 +227,7 @@ func TestKnobsReachAllNodesAndWaitForAMajority(t *testing.T) {
 	if _, err := second.SetPoolOverrides(t.Context(), "default", map[string]string{"pool_size": "3"}); errdefs.ReasonOf(err) != errdefs.NoQuorum {
 		t.Errorf("without a majority: %v", err)
 	}
-	if pool(second).Size != 2 {
-		t.Errorf("its size is %d", pool(second).Size)
+	if poolStatus(second).Size != 2 {
+		t.Errorf("its size is %d", poolStatus(second).Size)
 	}
 }

@@ -10,8 +10,9 @@ import (
 
 	"github.com/snakepit-go/snakepit/adapters/exec"
 	"github.com/snakepit-go/snakepit/adapters/python"
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/breaker"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/safetext"
@@ -20,10 +21,10 @@ import (
 // withWorkers translates a pool's settings into the engine's. In the engine's, zero
 // means the default and a negative number means none. In config.Settings each value
 // means itself.
-func withWorkers(p config.Pool, cmd host.Command, settings host.WorkerSettings) host.PoolConfig {
+func withWorkers(p config.Pool, cmd driver.Command, settings driver.WorkerSettings) pool.Config {
 	k := p.Settings
 	isInterpreter := k.Adapter == "builtin:interpreter"
-	return host.PoolConfig{
+	return pool.Config{
 		Name: p.Name, Command: cmd, Settings: settings,
 		Size: k.PoolSize, Spares: k.SpareWorkers, Scale: scale(k),
 		QueueSize: orNone(k.QueueSize), QueueTimeout: k.QueueTimeout,
@@ -31,13 +32,13 @@ func withWorkers(p config.Pool, cmd host.Command, settings host.WorkerSettings) 
 		StartBatch: unbounded(k.StartBatchSize, config.Unlimited, 0), StartDelay: k.StartBatchDelay, StartTimeout: k.StartTimeout,
 		CancelGrace: k.CancelGrace, NeighbourGrace: orNone(k.NeighbourGrace),
 		SessionTTL: sessionTTL(p), RefuseExpired: k.ExpiredSessions == "refuse", JobShare: k.JobShare,
-		Recycle: host.Recycle{
+		Recycle: pool.Recycle{
 			MaxAge: unbounded(k.MaxAge, config.Forever, 0), Jitter: orNone(k.MaxAgeJitter), MaxCalls: unbounded(k.MaxCalls, config.Unlimited, 0),
 			MaxMemory: unbounded(k.MaxMemory, config.Unlimited, 0), MemoryGrace: k.MemoryGrace,
 		},
-		Retry:     host.Retry{Attempts: k.RetryMaxAttempts, Backoff: k.RetryBackoff, MaxDelay: k.RetryMaxDelay, Jitter: orNone(k.RetryJitter)},
+		Retry:     pool.Retry{Attempts: k.RetryMaxAttempts, Backoff: k.RetryBackoff, MaxDelay: k.RetryMaxDelay, Jitter: orNone(k.RetryJitter)},
 		Barrier:   barrier(k),
-		Breaker:   host.Breaker{Threshold: k.BreakerThreshold, Reset: k.BreakerReset, Probes: k.BreakerProbes},
+		Breaker:   breaker.Config{Threshold: k.BreakerThreshold, Reset: k.BreakerReset, Probes: k.BreakerProbes},
 		Heartbeat: heartbeat(k),
 		Memory: checkpoint.Settings{
 			Sync: k.SessionDurability == "sync", LocalAsync: p.Origin("session_durability").IsDefault(), Interval: k.CheckpointInterval,
@@ -72,27 +73,27 @@ func hostTools(k config.Settings) []string {
 }
 
 // affinity translates the knob affinity. The result is empty when the adapter decides.
-func affinity(k config.Settings) host.Affinity {
+func affinity(k config.Settings) driver.Affinity {
 	if k.Affinity == "auto" {
 		return ""
 	}
-	return host.Affinity(k.Affinity)
+	return driver.Affinity(k.Affinity)
 }
 
-func workerSettings(p config.Pool) host.WorkerSettings {
+func workerSettings(p config.Pool) driver.WorkerSettings {
 	k := p.Settings
 	carrier := k.Lane
 	if carrier == "auto" {
 		carrier = ""
 	}
-	return host.WorkerSettings{
+	return driver.WorkerSettings{
 		StrictResults: k.StrictResults, ResultAliases: k.ResultAliases, CheckResults: k.CheckResults, WholeResults: !k.FilterResults,
 		DefaultStrict: p.Origin("strict_results").IsDefault(), DefaultCheck: p.Origin("check_results").IsDefault(),
 		MaxPayload: k.MaxPayload, Carrier: carrier, StopTimeout: k.StopTimeout,
 		SharedMemory: k.SharedMemory, SharedMemoryThreshold: k.SharedMemoryThreshold,
 		AdapterArgs: config.ArgumentsJSON(k.AdapterArgs), Edition: edition(p),
 		Slots: k.Slots, Fork: k.Start == "fork", Threads: threads(p), GPUs: k.GPUsPerWorker, PerSession: k.WorkerPerSession,
-		Limits: host.Limits{
+		Limits: driver.Limits{
 			Memory: unbounded(k.LimitMemory, config.Unlimited, 0), OpenFiles: unbounded(k.LimitOpenFiles, config.Unlimited, 0),
 			Processes: unbounded(k.LimitProcesses, config.Unlimited, 0), CPU: k.LimitCPU,
 		},
@@ -115,25 +116,25 @@ func threads(p config.Pool) int {
 	return p.Settings.BLASThreads
 }
 
-func scale(k config.Settings) host.Scale {
+func scale(k config.Settings) pool.Scale {
 	if k.MaxSize == 0 {
-		return host.Scale{}
+		return pool.Scale{}
 	}
-	return host.Scale{Min: k.MinSize, Max: k.MaxSize, QueueDelay: k.ScaleUpDelay, IdleAfter: k.IdleTimeout}
+	return pool.Scale{Min: k.MinSize, Max: k.MaxSize, QueueDelay: k.ScaleUpDelay, IdleAfter: k.IdleTimeout}
 }
 
-func barrier(k config.Settings) host.Barrier {
+func barrier(k config.Settings) pool.Barrier {
 	if !k.CrashBarrier {
-		return host.Barrier{ExitCodes: []int{}, Retries: -1}
+		return pool.Barrier{ExitCodes: []int{}, Retries: -1}
 	}
-	return host.Barrier{
+	return pool.Barrier{
 		ExitCodes: k.CrashBarrierExitCodes, ErrorTypes: k.CrashBarrierErrorTypes,
 		Taint: k.CrashBarrierTaint, Retries: orNone(k.CrashBarrierRetries),
 	}
 }
 
-func heartbeat(k config.Settings) host.Heartbeat {
-	h := host.Heartbeat{
+func heartbeat(k config.Settings) pool.Heartbeat {
+	h := pool.Heartbeat{
 		Interval: k.HeartbeatInterval, Timeout: k.HeartbeatTimeout, MaxMissed: k.HeartbeatMaxMissed,
 		BusyTimeout: unbounded(k.HeartbeatBusyTimeout, config.Forever, 0),
 	}
@@ -161,7 +162,7 @@ func orNone[T int | float64 | time.Duration](v T) T {
 
 // commandOf asks the adapter's package for the command that starts a worker. An adapter
 // that is named in the configuration file is relative to that file's folder.
-func commandOf(p config.Pool, folder string) (host.Command, error) {
+func commandOf(p config.Pool, folder string) (driver.Command, error) {
 	dir := ""
 	if p.Origin("adapter").Kind == config.FromFile {
 		dir = folder
@@ -170,7 +171,7 @@ func commandOf(p config.Pool, folder string) (host.Command, error) {
 }
 
 // withKnobs gives an adapter's command the variables and the working folder that a pool's knobs ask for.
-func withKnobs(cmd host.Command, p config.Pool, folder string, besideAdapter bool) (_ host.Command, err error) {
+func withKnobs(cmd driver.Command, p config.Pool, folder string, besideAdapter bool) (_ driver.Command, err error) {
 	cmd.Adapter = safetext.HideCredentials(cmd.Adapter) // Statuses and errors show it, and an exec: adapter has arguments.
 	if cmd.Former == nil {
 		former := cmd
@@ -187,13 +188,13 @@ func withKnobs(cmd host.Command, p config.Pool, folder string, besideAdapter boo
 	return cmd, err
 }
 
-func adapterCommand(adapter, interpreter, dir string) (host.Command, error) {
+func adapterCommand(adapter, interpreter, dir string) (driver.Command, error) {
 	if !strings.HasPrefix(adapter, exec.Prefix) {
 		return python.Target{Adapter: adapter, Interpreter: interpreter, Dir: dir}.Command()
 	}
 	target, err := exec.Parse(adapter)
 	if err != nil {
-		return host.Command{}, err
+		return driver.Command{}, err
 	}
 	target.Dir = dir
 	return target.Command()

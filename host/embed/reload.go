@@ -11,6 +11,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/adapters/exec"
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/watch"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -23,7 +25,7 @@ import (
 // the remaining old workers serve on. When ctx ends no further worker is replaced.
 // A pool keeps its environment; the log has an error if its requirements have changed. A pool of a pack or
 // of Config.FS gets the code and the packages that are there now; if they are new, progress is called only at the end.
-func (h *Host) Reload(ctx context.Context, pool string, progress func(host.ReloadProgress)) error {
+func (h *Host) Reload(ctx context.Context, pool string, progress func(pool.ReloadProgress)) error {
 	if err := h.refuseEnded(); err != nil {
 		return err
 	}
@@ -49,7 +51,7 @@ func (h *Host) reloadWorkers(ctx context.Context, pool string, opts host.ReloadO
 // DrainWorker replaces a worker: it grants it no new calls once another worker is
 // ready, and blocks until its calls and its process have ended. When ctx ends, the rest
 // happens in the background.
-func (h *Host) DrainWorker(ctx context.Context, id host.WorkerID) error {
+func (h *Host) DrainWorker(ctx context.Context, id driver.WorkerID) error {
 	if err := h.refuseEnded(); err != nil {
 		return err
 	}
@@ -57,7 +59,7 @@ func (h *Host) DrainWorker(ctx context.Context, id host.WorkerID) error {
 }
 
 // KillWorker ends a worker at once. Its running calls fail.
-func (h *Host) KillWorker(ctx context.Context, id host.WorkerID) error {
+func (h *Host) KillWorker(ctx context.Context, id driver.WorkerID) error {
 	if err := h.refuseEnded(); err != nil {
 		return err
 	}
@@ -86,7 +88,7 @@ func (h *Host) openWatchers() error {
 	return nil
 }
 
-func (h *Host) openWatcher(s *settings, p host.PoolConfig) (watched, error) {
+func (h *Host) openWatcher(s *settings, p pool.Config) (watched, error) {
 	if code, isShipped := s.shippedCodeOf(h.cfg, p.Name); isShipped {
 		if code.fsys != nil {
 			return watched{}, errdefs.New(errdefs.InvalidConfig, "pool %s: the files of Config.FS can't be watched: leave out FS or Watch", p.Name)
@@ -151,7 +153,7 @@ func (h *Host) refuseUnwatched() error {
 	return nil
 }
 
-func errInstalled(p host.PoolConfig) error {
+func errInstalled(p pool.Config) error {
 	e := errdefs.New(errdefs.InvalidConfig, "pool %s: the files of adapter %q can't be watched, since it's an installed package", p.Name, p.Command.Adapter)
 	e.Hint = "start in the folder that has its code, or name a file"
 	return e

@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/adapters/exec"
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/events"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -114,10 +114,10 @@ func (h *Host) movedInterpreters(next settings, listed []config.Change) (all []c
 
 // keptPools returns the pools that the host has, each with its new configuration if there
 // is one.
-func (h *Host) keptPools(next settings) []host.PoolConfig {
-	var pools []host.PoolConfig
+func (h *Host) keptPools(next settings) []pool.Config {
+	var pools []pool.Config
 	for _, now := range h.applied.Load().pools {
-		i := slices.IndexFunc(next.pools, func(p host.PoolConfig) bool { return p.Name == now.Name })
+		i := slices.IndexFunc(next.pools, func(p pool.Config) bool { return p.Name == now.Name })
 		if i >= 0 {
 			now = next.pools[i]
 		}
@@ -129,7 +129,7 @@ func (h *Host) keptPools(next settings) []host.PoolConfig {
 // applyReload makes next the settings in force, and returns the errors of pools whose
 // workers couldn't be replaced. Such a pool keeps its workers, and the command that
 // starts them.
-func (h *Host) applyReload(next settings, done []host.PoolChange) []*errdefs.Error {
+func (h *Host) applyReload(next settings, done []pool.Change) []*errdefs.Error {
 	was := h.applied.Load()
 	defer next.releaseCopies(slices.Concat(was.pools, next.pools))
 	var failures []*errdefs.Error
@@ -147,15 +147,15 @@ func (h *Host) applyReload(next settings, done []host.PoolChange) []*errdefs.Err
 		h.launcher.LogLevelChanged()
 	}
 	h.applied.Store(&next)
-	if slices.ContainsFunc(done, func(c host.PoolChange) bool { return c.Reload }) {
+	if slices.ContainsFunc(done, func(c pool.Change) bool { return c.Reload }) {
 		h.noteNewWorkers()
 	}
 	return failures
 }
 
 // keepWorkersOf takes the command and settings of a pool's workers from was.
-func (s *settings) keepWorkersOf(was *settings, pool string) {
-	named := func(p host.PoolConfig) bool { return p.Name == pool }
+func (s *settings) keepWorkersOf(was *settings, name string) {
+	named := func(p pool.Config) bool { return p.Name == name }
 	i, j := slices.IndexFunc(s.pools, named), slices.IndexFunc(was.pools, named)
 	if i >= 0 && j >= 0 {
 		s.pools[i] = s.pools[i].WithWorkersOf(was.pools[j])

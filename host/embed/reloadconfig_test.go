@@ -12,9 +12,9 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/client"
 	knobs "github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -120,8 +120,8 @@ func TestAPoolWhoseNewWorkersCannotStartKeepsTheOldOnes(t *testing.T) {
 	}
 }
 
-func readyWorkers(sp *embed.Host) []host.WorkerID {
-	var all []host.WorkerID
+func readyWorkers(sp *embed.Host) []driver.WorkerID {
+	var all []driver.WorkerID
 	for _, w := range sp.Workers("") {
 		if w.State == "ready" {
 			all = append(all, w.ID)

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
@@ -20,7 +20,7 @@ import (
 const sandboxFlag = "--sandbox"
 
 // addSandbox gives a pool the policy and the command that its knobs ask for.
-func addSandbox(pc *host.PoolConfig, p config.Pool) error {
+func addSandbox(pc *pool.Config, p config.Pool) error {
 	k := p.Settings
 	if !k.Sandbox {
 		return nil
@@ -76,7 +76,7 @@ func tidyPath(path string) string {
 
 // confineCommand keeps the adapter's folder and the working folder off Python's path, and returns the adapter's
 // folder. Otherwise a sitecustomize.py or a json.py there would run before the worker is confined.
-func confineCommand(cmd *host.Command) (code []string) {
+func confineCommand(cmd *driver.Command) (code []string) {
 	cmd.Args = slices.Concat([]string{"-P"}, cmd.Args, []string{sandboxFlag})
 	cmd.Former = nil // No earlier version has started a worker in a sandbox.
 	cmd.Hints = append(cmd.Hints, driver.Hint{
@@ -98,7 +98,7 @@ func confineCommand(cmd *host.Command) (code []string) {
 }
 
 // splitPath sorts the further entries of PYTHONPATH. It leaves out those that name the folder own again.
-func splitPath(entries []string, own string, cmd *host.Command) (trusted, adapters []string) {
+func splitPath(entries []string, own string, cmd *driver.Command) (trusted, adapters []string) {
 	for _, entry := range entries {
 		folder := entry
 		if !filepath.IsAbs(entry) {
@@ -116,7 +116,7 @@ func splitPath(entries []string, own string, cmd *host.Command) (trusted, adapte
 }
 
 // holdsAdapter reports whether a folder has the adapter's file, or the top of its module.
-func holdsAdapter(folder string, cmd *host.Command) bool {
+func holdsAdapter(folder string, cmd *driver.Command) bool {
 	if slices.ContainsFunc(cmd.Sources, func(source string) bool { return files.Same(folder, source) }) {
 		return true
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 )
 
 // CloseSession ends a session once its calls have ended, and lets its worker forget it. It
@@ -16,7 +16,7 @@ func (h *Host) CloseSession(ctx context.Context, id string) error {
 	if err := h.refuseEnded(); err != nil {
 		return err
 	}
-	return h.engine.CloseSession(ctx, host.SessionID(id))
+	return h.engine.CloseSession(ctx, driver.SessionID(id))
 }
 
 // CloseIdleSession ends a session that has had no call for the time idle, and reports whether it has ended. No call
@@ -25,7 +25,7 @@ func (h *Host) CloseIdleSession(ctx context.Context, id string, idle time.Durati
 	if err := h.refuseEnded(); err != nil {
 		return false, err
 	}
-	return h.engine.CloseIdleSession(ctx, host.SessionID(id), idle)
+	return h.engine.CloseIdleSession(ctx, driver.SessionID(id), idle)
 }
 
 // TerminateSession ends a session and cancels its calls, those that wait and those that
@@ -35,7 +35,7 @@ func (h *Host) TerminateSession(ctx context.Context, id string) error {
 	if err := h.refuseEnded(); err != nil {
 		return err
 	}
-	return h.engine.TerminateSession(ctx, host.SessionID(id))
+	return h.engine.TerminateSession(ctx, driver.SessionID(id))
 }
 
 // CopySession opens the session to as a copy of the session from, as snakepit.CopySession says.

@@ -13,6 +13,8 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/discover"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/internal/container"
 	"github.com/snakepit-go/snakepit/internal/defaults"
@@ -26,7 +28,7 @@ type settings struct {
 	over   config.Overrides // knobs that are set for all hosts of the cluster
 	loaded *config.Config
 	host   config.Settings
-	pools  []host.PoolConfig
+	pools  []pool.Config
 
 	deployed deployment
 }
@@ -96,23 +98,23 @@ func (s *settings) addPool(cfg Config, p config.Pool) error {
 	return nil
 }
 
-func (s *settings) findPool(cfg Config, p config.Pool) (host.PoolConfig, error) {
+func (s *settings) findPool(cfg Config, p config.Pool) (pool.Config, error) {
 	if code, isShipped := s.shippedCode(cfg, p); isShipped {
-		pc, err := s.poolWith(p, host.Command{}, false)
+		pc, err := s.poolWith(p, driver.Command{}, false)
 		return pc, cmp.Or(code.check(), err)
 	}
 	cmd, err := commandOf(s.withInterpreter(p), s.folderOf(p))
 	if err != nil {
-		return host.PoolConfig{}, err
+		return pool.Config{}, err
 	}
 	return s.poolWith(p, cmd, cfg.BesideAdapter)
 }
 
 // poolWith returns the engine's configuration of a pool whose adapter is started by cmd.
-func (s *settings) poolWith(p config.Pool, cmd host.Command, besideAdapter bool) (host.PoolConfig, error) {
+func (s *settings) poolWith(p config.Pool, cmd driver.Command, besideAdapter bool) (pool.Config, error) {
 	cmd, err := withKnobs(cmd, p, s.folderOf(p), besideAdapter)
 	if err != nil {
-		return host.PoolConfig{}, err
+		return pool.Config{}, err
 	}
 	if s.deployed.Has(p.Name) {
 		cmd.Env = withVariables(cmd.Env, map[string]string{bundleVariable: s.deployed.Dir})
@@ -209,7 +211,7 @@ func choosesCallTimeout(c *config.Config) bool {
 }
 
 // engineConfig translates the settings into the engine's.
-func (h *Host) engineConfig(l host.Launcher) host.Config {
+func (h *Host) engineConfig(l driver.Launcher) host.Config {
 	k := h.set.host
 	memory := sync.OnceValue(func() container.Memory { return container.FindMemory(os.DirFS("/")) })
 	cfg := host.Config{

@@ -14,6 +14,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/telemetry"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/slow"
@@ -94,7 +96,7 @@ func TestEveryKnobOfAPoolReachesTheEngine(t *testing.T) {
 }
 
 // noLauncher is there, and never asked.
-type noLauncher struct{ host.Launcher }
+type noLauncher struct{ driver.Launcher }
 
 func TestEveryBoundIsTakenByTheEngine(t *testing.T) {
 	slow.Test(t)
@@ -131,8 +133,8 @@ func TestWordsBecomeWhatTheEngineMeansByThem(t *testing.T) {
 		"queue_size": p.QueueSize < 0, "session_ttl": p.SessionTTL < 0, "max_calls": p.Recycle.MaxCalls == 0, "max_age": p.Recycle.MaxAge == 0, "max_memory": p.Recycle.MaxMemory == 0,
 		"heartbeat": p.Heartbeat.Interval < 0, "busy_timeout": p.Heartbeat.BusyTimeout == 0, "breaker": p.Breaker.Threshold < 0,
 		"crash_barrier": p.Barrier.ExitCodes != nil && len(p.Barrier.ExitCodes) == 0 && p.Barrier.Retries < 0, "retry_jitter": p.Retry.Jitter < 0,
-		"neighbour_grace": p.NeighbourGrace < 0, "scale": p.Scale == host.Scale{Min: 0, Max: 4, QueueDelay: 100 * time.Millisecond, IdleAfter: config.Forever},
-		"limits": p.Settings.Limits == host.Limits{}, "slots": p.Settings.Slots == 0, "blas_threads": p.Settings.Threads < 0, "start": p.Settings.Fork, "start_batch": p.StartBatch == 0,
+		"neighbour_grace": p.NeighbourGrace < 0, "scale": p.Scale == pool.Scale{Min: 0, Max: 4, QueueDelay: 100 * time.Millisecond, IdleAfter: config.Forever},
+		"limits": p.Settings.Limits == driver.Limits{}, "slots": p.Settings.Slots == 0, "blas_threads": p.Settings.Threads < 0, "start": p.Settings.Fork, "start_batch": p.StartBatch == 0,
 	} {
 		if !ok {
 			t.Errorf("%s: %+v", what, p)
@@ -143,7 +145,7 @@ func TestWordsBecomeWhatTheEngineMeansByThem(t *testing.T) {
 func TestAPoolWithoutKnobsIsTheEnginesZeroPool(t *testing.T) {
 	t.Parallel()
 	got := mustLoadSettings(t, "worker_per_session=true").pools[0]
-	zero := host.PoolConfig{Settings: host.WorkerSettings{PerSession: true}}.WithDefaults(0)
+	zero := pool.Config{Settings: driver.WorkerSettings{PerSession: true}}.WithDefaults(0)
 	for what, pair := range map[string][2]any{
 		"queue_size": {got.QueueSize, zero.QueueSize}, "queue_timeout": {got.QueueTimeout, zero.QueueTimeout}, "start_timeout": {got.StartTimeout, zero.StartTimeout},
 		"cancel_grace": {got.CancelGrace, zero.CancelGrace}, "neighbour_grace": {got.NeighbourGrace, zero.NeighbourGrace},
@@ -205,13 +207,13 @@ func TestFilesThatCantBeReadAreInvalid(t *testing.T) {
 // doesn't name the pool any more, mustn't try them once again.
 func TestWorkersThatCouldNotBeReplacedStayThoseOfTheirPool(t *testing.T) {
 	t.Parallel()
-	pool := func(path string, size int) settings {
-		return settings{loaded: &config.Config{}, pools: []host.PoolConfig{{Name: "ml", Size: size, Command: host.Command{Path: path}}}}
+	with := func(path string, size int) settings {
+		return settings{loaded: &config.Config{}, pools: []pool.Config{{Name: "ml", Size: size, Command: driver.Command{Path: path}}}}
 	}
 	h := &Host{logger: hclog.NewNullLogger()}
-	old := pool("old", 1)
+	old := with("old", 1)
 	h.applied.Store(&old)
-	failed := h.applyReload(pool("bad", 2), []host.PoolChange{{Pool: "ml", Err: errdefs.New(errdefs.StartFailed, "no such file")}})
+	failed := h.applyReload(with("bad", 2), []pool.Change{{Pool: "ml", Err: errdefs.New(errdefs.StartFailed, "no such file")}})
 	kept := h.keptPools(settings{})
 	if len(failed) != 1 || len(kept) != 1 || kept[0].Command.Path != "old" || kept[0].Size != 2 {
 		t.Errorf("%d failures, pools %+v; want the old command and the new size", len(failed), kept)

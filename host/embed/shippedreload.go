@@ -7,49 +7,50 @@ import (
 
 	"github.com/snakepit-go/snakepit/adapters/python/venv"
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/pack"
 )
 
 // reloadPool replaces the workers of one pool. Shipped code is unpacked as it is now.
-func (h *Host) reloadPool(ctx context.Context, pool string, opts host.ReloadOptions) error {
-	var moved host.PoolChange
+func (h *Host) reloadPool(ctx context.Context, name string, opts host.ReloadOptions) error {
+	var moved pool.Change
 	var err error
 	now := h.applied.Load()
-	running, _ := now.pool(pool)
-	switch code, isShipped := now.shippedCodeOf(h.cfg, pool); {
+	running, _ := now.pool(name)
+	switch code, isShipped := now.shippedCodeOf(h.cfg, name); {
 	case isShipped:
-		moved, err = h.moveToNewCopy(ctx, pool)
+		moved, err = h.moveToNewCopy(ctx, name)
 	case code.isPack && pack.IsCopy(venv.Of(running.Command.Path)): // The pack's file is gone.
 		err = code.check()
 	}
 	if err != nil {
-		h.logger.Error("the pool keeps its code", "pool", pool, "error", err)
+		h.logger.Error("the pool keeps its code", "pool", name, "error", err)
 		if moved.Warning != "" && opts.Progress != nil {
-			opts.Progress(host.ReloadProgress{Pool: pool, Warning: moved.Warning})
+			opts.Progress(pool.ReloadProgress{Pool: name, Warning: moved.Warning})
 		}
 		return err
 	}
 	if !moved.Reload {
-		return h.engine.Reload(ctx, pool, opts)
+		return h.engine.Reload(ctx, name, opts)
 	}
 	for _, p := range h.engine.Status().Pools {
-		if p.Name == pool && opts.Progress != nil {
-			opts.Progress(host.ReloadProgress{Pool: pool, Total: p.Ready, Replaced: p.Ready, Warning: moved.Warning})
+		if p.Name == name && opts.Progress != nil {
+			opts.Progress(pool.ReloadProgress{Pool: name, Total: p.Ready, Replaced: p.Ready, Warning: moved.Warning})
 		}
 	}
 	return nil
 }
 
 // moveToNewCopy replaces a pool's workers if its shipped code has changed, and returns that change.
-func (h *Host) moveToNewCopy(ctx context.Context, pool string) (moved host.PoolChange, err error) {
+func (h *Host) moveToNewCopy(ctx context.Context, name string) (moved pool.Change, err error) {
 	release, err := h.lockConfig(ctx)
 	if err != nil {
 		return moved, err
 	}
 	defer release()
 	was := h.applied.Load()
-	i := slices.Index(namesOf(was.pools), pool)
-	if _, isShipped := was.shippedCodeOf(h.cfg, pool); i < 0 || !isShipped {
+	i := slices.Index(namesOf(was.pools), name)
+	if _, isShipped := was.shippedCodeOf(h.cfg, name); i < 0 || !isShipped {
 		return moved, nil
 	}
 	next := *was
@@ -67,7 +68,7 @@ func (h *Host) moveToNewCopy(ctx context.Context, pool string) (moved host.PoolC
 	if err != nil {
 		return moved, err
 	}
-	if i := slices.IndexFunc(done, func(c host.PoolChange) bool { return c.Reload }); i >= 0 {
+	if i := slices.IndexFunc(done, func(c pool.Change) bool { return c.Reload }); i >= 0 {
 		moved = done[i]
 	}
 	if failures := h.applyReload(next, done); len(failures) > 0 {
@@ -87,9 +88,9 @@ func (s *settings) shippedCodeOf(cfg Config, pool string) (_ shipped, isShipped 
 }
 
 // releaseCopies lets the packs of former pools be pruned, unless one of the settings' pools runs in them.
-func (s *settings) releaseCopies(former []host.PoolConfig) {
+func (s *settings) releaseCopies(former []pool.Config) {
 	for _, was := range former {
-		if !slices.ContainsFunc(s.pools, func(p host.PoolConfig) bool { return p.Command.Path == was.Command.Path }) {
+		if !slices.ContainsFunc(s.pools, func(p pool.Config) bool { return p.Command.Path == was.Command.Path }) {
 			pack.Release(venv.Of(was.Command.Path))
 		}
 	}

@@ -6,8 +6,9 @@ import (
 	"encoding/hex"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/upgrade"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -71,8 +72,8 @@ func (h *Host) outdatedPools(next *upgrade.Successor) (pools []string) {
 }
 
 // digestOf is a word of upgrade.Inheritance.Pools.
-func digestOf(p host.PoolConfig) string {
-	sum := sha256.Sum256([]byte(p.Name + " " + adaptercode.Digest(host.Spec{Command: p.Command, Settings: p.Settings})))
+func digestOf(p pool.Config) string {
+	sum := sha256.Sum256([]byte(p.Name + " " + adaptercode.Digest(driver.Spec{Command: p.Command, Settings: p.Settings})))
 	return hex.EncodeToString(sum[:6])
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/httpapi"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/host/web"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -41,7 +42,7 @@ func newHost(t *testing.T, pools ...string) *fakeHost {
 	h := &fakeHost{started: make(chan driver.Invocation, 16), release: make(chan struct{}), stopped: make(chan error, 16)}
 	cfg := host.Config{Launcher: &hosttest.Launcher{Tools: h.tools(), Slots: 16}}
 	for _, name := range pools {
-		cfg.Pools = append(cfg.Pools, host.PoolConfig{Name: name, Size: 1, Command: driver.Command{Path: "fake"}})
+		cfg.Pools = append(cfg.Pools, pool.Config{Name: name, Size: 1, Command: driver.Command{Path: "fake"}})
 	}
 	engine, err := host.New(cfg)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/httpapi"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
 )
 
@@ -25,7 +26,7 @@ func TestListNamesAStartingPoolAndWaitsOnlyIfItWouldBeEmpty(t *testing.T) {
 		return nil
 	}}
 	command := driver.Command{Path: "fake"}
-	engine, err := host.New(host.Config{Launcher: launcher, Pools: []host.PoolConfig{{Name: "quick", Size: 1, Command: command}, {Name: "slow", Size: 1, Command: command}}})
+	engine, err := host.New(host.Config{Launcher: launcher, Pools: []pool.Config{{Name: "quick", Size: 1, Command: command}, {Name: "slow", Size: 1, Command: command}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/input"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -38,7 +39,7 @@ func (h *Caller) CopySession(ctx context.Context, from, to string) error {
 	if err := h.refused(); err != nil {
 		return err
 	}
-	return h.Engine.CopySession(ctx, host.SessionID(from), host.SessionID(to))
+	return h.Engine.CopySession(ctx, driver.SessionID(from), driver.SessionID(to))
 }
 
 // Call implements the method of snakepit.Caller.
@@ -117,7 +118,7 @@ type call struct {
 }
 
 // open starts the request r with the arguments in.
-func (h *Caller) open(ctx context.Context, r host.Request, in any, o snakepit.CallOptions) (*call, error) {
+func (h *Caller) open(ctx context.Context, r driver.Request, in any, o snakepit.CallOptions) (*call, error) {
 	if err := h.refused(); err != nil {
 		return nil, err
 	}
@@ -165,7 +166,7 @@ func (c *call) send(ctx context.Context, chunk any, err error) bool {
 }
 
 // report passes a progress report to the option's function, if there is one.
-func (c *call) report(p host.Progress) {
+func (c *call) report(p driver.Progress) {
 	if c.onProgress != nil {
 		c.onProgress(snakepit.Progress{Done: p.Done, Total: p.Total, Message: p.Message})
 	}
@@ -187,7 +188,7 @@ var errLoopLeft = errors.New("the caller has left its loop")
 // each yields the chunks. The result of a tool that returns instead of yielding is the
 // only chunk.
 func (c *call) each(ctx context.Context, rules values.Rules, yield func(snakepit.Chunk, error) bool) {
-	err := calls.ReadEach(ctx, c.Call, func(m host.Message) error {
+	err := calls.ReadEach(ctx, c.Call, func(m driver.Message) error {
 		if m.Progress != nil {
 			c.report(*m.Progress)
 			return nil

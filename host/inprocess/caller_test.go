@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/inprocess"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -43,7 +44,7 @@ func newLoggingCaller(t *testing.T, log hclog.Logger) caller {
 		started <- inv
 		return nil
 	}}
-	engine, err := host.New(host.Config{Launcher: launcher, Logger: log, Pools: []host.PoolConfig{{Name: "ml", Size: 1, Command: driver.Command{Path: "fake"}}}})
+	engine, err := host.New(host.Config{Launcher: launcher, Logger: log, Pools: []pool.Config{{Name: "ml", Size: 1, Command: driver.Command{Path: "fake"}}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -44,7 +45,7 @@ func (h *Caller) Offer(_ context.Context, tool snakepit.HostTool) error {
 		return err
 	}
 	remove, err := h.Engine.Offer(host.HostTool{
-		Tool:    host.Tool{Name: tool.Name, Description: tool.Description, InputSchema: tool.InputSchema},
+		Tool:    driver.Tool{Name: tool.Name, Description: tool.Description, InputSchema: tool.InputSchema},
 		Exposed: !tool.Private,
 		Func:    tool.Func,
 	})

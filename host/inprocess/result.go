@@ -4,13 +4,13 @@ import (
 	"runtime/debug"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
 // decode decodes a result with as few copies as its memory allows.
-func decode(result host.Message, out any, loan *snakepit.Loan, rules values.Rules) error {
+func decode(result driver.Message, out any, loan *snakepit.Loan, rules values.Rules) error {
 	rules.Owned = result.Owned || result.Release != nil
 	if result.Release != nil {
 		loan.Add(result.Release)

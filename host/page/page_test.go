@@ -19,6 +19,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/inprocess"
 	"github.com/snakepit-go/snakepit/host/page"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/web"
 )
 
@@ -103,7 +104,7 @@ func points(t *testing.T, p *page.Page) (all []point) {
 func TestChartsHaveRatesASecondForTheLastTenMinutes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		engine, err := host.New(host.Config{Launcher: &hosttest.Launcher{Tools: hosttest.ContractTools()}, Pools: []host.PoolConfig{{Command: driver.Command{Path: "fake"}}}})
+		engine, err := host.New(host.Config{Launcher: &hosttest.Launcher{Tools: hosttest.ContractTools()}, Pools: []pool.Config{{Command: driver.Command{Path: "fake"}}}})
 		if err != nil {
 			t.Fatal(err)
 		}

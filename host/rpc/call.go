@@ -12,6 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -33,7 +34,7 @@ type unaryDoor struct {
 }
 
 // call runs a unary call, and returns its result in the client's encoding.
-func (a *api) call(ctx context.Context, req *snakepitv1.HostCallRequest, door unaryDoor) (_ *host.Call, m host.Message, _ error) {
+func (a *api) call(ctx context.Context, req *snakepitv1.HostCallRequest, door unaryDoor) (_ *host.Call, m driver.Message, _ error) {
 	codec, err := codecFor(req.GetInvocation().GetContentType())
 	if err != nil {
 		return nil, m, err
@@ -78,7 +79,7 @@ const maxTimeout = 100 * 365 * 24 * 3600 * 1_000_000
 const ownerHeader = "snakepit-owner"
 
 // setOwnerHeader adds ownerHeader to an answer if another node owns the session.
-func (a *api) setOwnerHeader(id host.SessionID, set func(metadata.MD) error) {
+func (a *api) setOwnerHeader(id driver.SessionID, set func(metadata.MD) error) {
 	if a.cfg.Owner == nil || id == "" {
 		return
 	}
@@ -131,13 +132,13 @@ func (a *api) Stream(ss hostStream) error {
 }
 
 // relay passes messages both ways until the call ends.
-func (a *api) relay(ss hostStream, call *host.Call, codec codec, r host.Request) error {
+func (a *api) relay(ss hostStream, call *host.Call, codec codec, r driver.Request) error {
 	var inputErr inputFailure
 	if r.Input {
 		a.readers.Go(func() { relayInput(ss, call, codec, &inputErr) })
 	}
 	defer call.Close()
-	err := calls.ReadEach(ss.Context(), call, func(m host.Message) error {
+	err := calls.ReadEach(ss.Context(), call, func(m driver.Message) error {
 		resp, err := responseOf(m, codec)
 		if err != nil {
 			return err
@@ -204,7 +205,7 @@ func (a *api) CloseSession(ctx context.Context, req *snakepitv1.CloseSessionRequ
 	if req.GetTerminate() {
 		end = a.engine.TerminateSession
 	}
-	id := host.SessionID(access.Of(ctx).Own(req.GetSession()))
+	id := driver.SessionID(access.Of(ctx).Own(req.GetSession()))
 	if err := end(a.nesting.within(ctx, req.GetParent()), id); err != nil {
 		return nil, err
 	}

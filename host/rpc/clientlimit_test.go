@@ -12,7 +12,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/internal/sockets/socketstest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -25,7 +27,7 @@ func fullHost(t *testing.T, most int, tools ...hosttest.Tool) (connect func() *g
 	t.Cleanup(func() { goleak.VerifyNone(t) })
 	engine, err := host.New(host.Config{
 		Launcher: &hosttest.Launcher{Tools: tools}, ShutdownTimeout: -1,
-		Pools: []host.PoolConfig{{Name: "main", Size: 8, Command: host.Command{Path: "fake"}}},
+		Pools: []pool.Config{{Name: "main", Size: 8, Command: driver.Command{Path: "fake"}}},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -5,14 +5,14 @@ import (
 	"math"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 // CloseIdleSession implements snakepitv1.HostServer.
 func (a *api) CloseIdleSession(ctx context.Context, req *snakepitv1.CloseIdleSessionRequest) (*snakepitv1.CloseIdleSessionResponse, error) {
-	hasEnded, err := a.engine.CloseIdleSession(ctx, host.SessionID(req.GetSession()), idleOf(req.GetIdleUs()))
+	hasEnded, err := a.engine.CloseIdleSession(ctx, driver.SessionID(req.GetSession()), idleOf(req.GetIdleUs()))
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +26,7 @@ func (s *PeerServer) CloseIdleSession(ctx context.Context, req *snakepitv1.PeerC
 	if err != nil {
 		return nil, err
 	}
-	hasEnded, err := engine.CloseIdleForwarded(ctx, host.SessionID(req.GetSession()), idleOf(req.GetIdleUs()))
+	hasEnded, err := engine.CloseIdleForwarded(ctx, driver.SessionID(req.GetSession()), idleOf(req.GetIdleUs()))
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +34,7 @@ func (s *PeerServer) CloseIdleSession(ctx context.Context, req *snakepitv1.PeerC
 }
 
 // CloseIdleSession implements driver.IdleSessionCloser.
-func (p *peers) CloseIdleSession(ctx context.Context, node string, id host.SessionID, idle time.Duration) (hasEnded bool, _ error) {
+func (p *peers) CloseIdleSession(ctx context.Context, node string, id driver.SessionID, idle time.Duration) (hasEnded bool, _ error) {
 	conn, err := p.conn(ctx, node)
 	if err != nil {
 		return false, err

@@ -8,7 +8,8 @@ import (
 
 	"google.golang.org/grpc"
 
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/balance"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -23,7 +24,7 @@ func (m *clusterServer) MoveSession(ctx context.Context, r *snakepitv1.ClusterMo
 	}
 	ctx, cancel := beforeDeadline(ctx)
 	defer cancel()
-	from, err := m.mover().MoveSession(ctx, host.SessionID(r.GetSession()), r.GetNode())
+	from, err := m.mover().MoveSession(ctx, driver.SessionID(r.GetSession()), r.GetNode())
 	if err != nil {
 		return nil, err
 	}
@@ -49,12 +50,12 @@ func (m *clusterServer) Rebalance(r *snakepitv1.ClusterRebalanceRequest, stream 
 			cancel()
 		}
 	}
-	done := func(s host.Shift, err error) {
+	done := func(s balance.Shift, err error) {
 		send(&snakepitv1.ClusterRebalanceResponse{Kind: &snakepitv1.ClusterRebalanceResponse_Shift{Shift: shiftToWire(s, err)}})
 	}
 	err := m.mover().Rebalance(ctx, Rebalance{
 		Pool: r.GetPool(), DryRun: r.GetDryRun(), Wait: fromMicros(r.GetWaitUs()), Done: done,
-		Planned: func(b host.Balance) {
+		Planned: func(b balance.Balance) {
 			send(&snakepitv1.ClusterRebalanceResponse{Kind: &snakepitv1.ClusterRebalanceResponse_Plan{Plan: balanceToWire(b)}})
 			if r.GetDryRun() {
 				for _, shift := range b.Shifts {
@@ -71,7 +72,7 @@ func fromMicros(us uint64) time.Duration {
 	return time.Duration(min(us, math.MaxInt64/uint64(time.Microsecond))) * time.Microsecond //nolint:gosec // it's bounded
 }
 
-func balanceToWire(b host.Balance) *snakepitv1.ClusterBalance {
+func balanceToWire(b balance.Balance) *snakepitv1.ClusterBalance {
 	w := &snakepitv1.ClusterBalance{Moves: uint64(len(b.Shifts))}
 	for _, k := range b.Kept {
 		w.Kept = append(w.Kept, &snakepitv1.ClusterKept{Pool: k.Pool, Node: k.Node, Sessions: uint64(max(k.Sessions, 0)), NoRoom: k.NoRoom})
@@ -82,7 +83,7 @@ func balanceToWire(b host.Balance) *snakepitv1.ClusterBalance {
 	return w
 }
 
-func shiftToWire(s host.Shift, err error) *snakepitv1.ClusterShift {
+func shiftToWire(s balance.Shift, err error) *snakepitv1.ClusterShift {
 	w := &snakepitv1.ClusterShift{Session: string(s.Session), Pool: s.Pool, From: s.From.Node, To: s.To.Node}
 	if err != nil {
 		w.Error = errdefs.ToProto(err)

@@ -3,7 +3,6 @@ package rpc
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
@@ -15,7 +14,7 @@ import (
 // CopySession implements snakepitv1.HostServer. Both ids are in the caller's own namespace.
 func (a *api) CopySession(ctx context.Context, req *snakepitv1.CopySessionRequest) (*snakepitv1.CopySessionResponse, error) {
 	p := access.Of(ctx)
-	from, to := host.SessionID(p.Own(req.GetSession())), host.SessionID(p.Own(req.GetTo()))
+	from, to := driver.SessionID(p.Own(req.GetSession())), driver.SessionID(p.Own(req.GetTo()))
 	if err := a.checkPoolOfSession(ctx, p, from); err != nil {
 		return nil, err
 	}
@@ -30,7 +29,7 @@ func (a *api) CopySession(ctx context.Context, req *snakepitv1.CopySessionReques
 
 // checkPoolOfSession refuses a session that is beyond the principal's pools. A token that reuses a revoked
 // token's name may have inherited such a session.
-func (a *api) checkPoolOfSession(ctx context.Context, p *access.Principal, id host.SessionID) error {
+func (a *api) checkPoolOfSession(ctx context.Context, p *access.Principal, id driver.SessionID) error {
 	if p.HasPool("") {
 		return nil
 	}
@@ -44,7 +43,7 @@ func (a *api) checkPoolOfSession(ctx context.Context, p *access.Principal, id ho
 }
 
 // CopySession has a node copy a session that it owns.
-func (p *peers) CopySession(ctx context.Context, node string, from, to host.SessionID) error {
+func (p *peers) CopySession(ctx context.Context, node string, from, to driver.SessionID) error {
 	conn, err := p.conn(ctx, node)
 	if err != nil {
 		return err
@@ -68,7 +67,7 @@ func (s *PeerServer) CopySession(ctx context.Context, req *snakepitv1.PeerCopySe
 	}
 	ctx, cancel := beforeDeadline(ctx)
 	defer cancel()
-	if err := engine.CopyForwarded(ctx, host.SessionID(req.GetSession()), host.SessionID(req.GetTo())); err != nil {
+	if err := engine.CopyForwarded(ctx, driver.SessionID(req.GetSession()), driver.SessionID(req.GetTo())); err != nil {
 		return nil, err
 	}
 	return &snakepitv1.PeerCopySessionResponse{}, nil

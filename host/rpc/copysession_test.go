@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -29,7 +29,7 @@ func TestCopyOnAnOlderNodeIsNotMadeAndOnALostNodeMayBe(t *testing.T) {
 	copyBy := func(code codes.Code) *errdefs.Error {
 		peers := rpc.NewPeers(func(context.Context, string) (grpc.ClientConnInterface, error) { return failingConn{code: code}, nil })
 		copier, ok := peers.(interface {
-			CopySession(ctx context.Context, node string, from, to host.SessionID) error
+			CopySession(ctx context.Context, node string, from, to driver.SessionID) error
 		})
 		if !ok {
 			t.Fatal("the peers can't copy")

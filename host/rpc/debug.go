@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/stacks"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -18,6 +19,6 @@ type debugServer struct {
 
 // Stacks implements snakepitv1.DebugServer.
 func (s debugServer) Stacks(ctx context.Context, req *snakepitv1.StacksRequest) (*snakepitv1.StacksResponse, error) {
-	all, err := s.engine.Stacks(ctx, host.WorkerID(req.GetWorker()), errdefs.Duration(req.GetSampleUs()))
+	all, err := s.engine.Stacks(ctx, driver.WorkerID(req.GetWorker()), errdefs.Duration(req.GetSampleUs()))
 	return stacks.ToWire(all), err
 }

@@ -15,7 +15,9 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -57,7 +59,7 @@ func serveHTTP(t *testing.T) http.Handler {
 	t.Helper()
 	engine, err := host.New(host.Config{
 		Launcher: &hosttest.Launcher{Tools: []hosttest.Tool{echo()}},
-		Pools:    []host.PoolConfig{{Name: "main", Size: 1, Command: host.Command{Path: "fake"}}},
+		Pools:    []pool.Config{{Name: "main", Size: 1, Command: driver.Command{Path: "fake"}}},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/balance"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -25,11 +27,11 @@ type Mover struct {
 
 // Rebalance says which sessions are evened out, and how.
 type Rebalance struct {
-	Pool    string                  // empty: each pool
-	DryRun  bool                    // plan, and move nothing
-	Wait    time.Duration           // for the running calls of a session; zero: 30 s
-	Planned func(host.Balance)      // gets the plan; may be nil
-	Done    func(host.Shift, error) // gets the result of each move, one at a time; may be nil
+	Pool    string                     // empty: each pool
+	DryRun  bool                       // plan, and move nothing
+	Wait    time.Duration              // for the running calls of a session; zero: 30 s
+	Planned func(balance.Balance)      // gets the plan; may be nil
+	Done    func(balance.Shift, error) // gets the result of each move, one at a time; may be nil
 }
 
 // MoveSession has the owner of a session hand it over to a node. It blocks until the
@@ -39,7 +41,7 @@ type Rebalance struct {
 // Errors: invalid_arguments for an unknown node; conflict for a node that gets no
 // sessions; host_unreachable and unimplemented for a node that doesn't say whether it
 // has room; those of host.Host.MoveSession.
-func (m Mover) MoveSession(ctx context.Context, id host.SessionID, node string) (from string, err error) {
+func (m Mover) MoveSession(ctx context.Context, id driver.SessionID, node string) (from string, err error) {
 	c := m.View.View()
 	n, known := c.Node(node)
 	if !known {
@@ -49,7 +51,7 @@ func (m Mover) MoveSession(ctx context.Context, id host.SessionID, node string) 
 	if err != nil {
 		return "", withWhere(err, c.Self, id)
 	}
-	to := host.NodeRoom{Owner: ownerOf(n)}
+	to := balance.NodeRoom{Owner: ownerOf(n)}
 	if owner.Node != node { // a session that is there already needs no room
 		if to, err = m.room(ctx, c, n); err != nil {
 			return "", withWhere(err, n.ID, id)
@@ -60,16 +62,18 @@ func (m Mover) MoveSession(ctx context.Context, id host.SessionID, node string) 
 }
 
 // withWhere adds node and session to an error that doesn't say where it comes from.
-func withWhere(err error, node string, id host.SessionID) error {
+func withWhere(err error, node string, id driver.SessionID) error {
 	e := *errdefs.Of(err)
 	return e.At(errdefs.Where{Node: node, Session: string(id)})
 }
 
-func ownerOf(n members.Node) host.Owner { return host.Owner{Node: n.ID, Incarnation: n.Incarnation} }
+func ownerOf(n members.Node) driver.Owner {
+	return driver.Owner{Node: n.ID, Incarnation: n.Incarnation}
+}
 
 // room asks a node how many sessions it has room for.
-func (m Mover) room(ctx context.Context, c members.Cluster, n members.Node) (host.NodeRoom, error) {
-	room := host.NodeRoom{Owner: ownerOf(n)}
+func (m Mover) room(ctx context.Context, c members.Cluster, n members.Node) (balance.NodeRoom, error) {
+	room := balance.NodeRoom{Owner: ownerOf(n)}
 	if why := whyNotEligible(n); why != "" {
 		e := errdefs.New(errdefs.Conflict, "node %q %s: it gets no sessions", n.ID, why)
 		e.Hint = "`snakepit cluster status` lists those that are up; a node that pauses for an upgrade is soon up again"
@@ -131,7 +135,7 @@ func (m Mover) Rebalance(ctx context.Context, r Rebalance) error {
 	return m.Engine.Shift(ctx, b.Shifts, cmp.Or(r.Wait, defaultMoveWait), r.Done)
 }
 
-func anyHasPool(pool string, rooms []host.NodeRoom) bool {
+func anyHasPool(pool string, rooms []balance.NodeRoom) bool {
 	for _, n := range rooms {
 		if _, has := n.Pools[pool]; has {
 			return true
@@ -141,9 +145,9 @@ func anyHasPool(pool string, rooms []host.NodeRoom) bool {
 }
 
 // rooms asks all nodes at once. out are the members that get no sessions.
-func (m Mover) rooms(ctx context.Context) (rooms []host.NodeRoom, out []host.LeftOut) {
+func (m Mover) rooms(ctx context.Context) (rooms []balance.NodeRoom, out []balance.LeftOut) {
 	c := m.View.View()
-	found := make([]host.NodeRoom, len(c.Nodes))
+	found := make([]balance.NodeRoom, len(c.Nodes))
 	errs := make([]error, len(c.Nodes))
 	var asking sync.WaitGroup
 	for i, n := range c.Nodes {
@@ -155,7 +159,7 @@ func (m Mover) rooms(ctx context.Context) (rooms []host.NodeRoom, out []host.Lef
 		case errs[i] == nil:
 			rooms = append(rooms, found[i])
 		case n.Member:
-			out = append(out, host.LeftOut{Node: n.ID, Why: whyLeftOut(n, errs[i])})
+			out = append(out, balance.LeftOut{Node: n.ID, Why: whyLeftOut(n, errs[i])})
 		}
 	}
 	return rooms, out
@@ -186,7 +190,7 @@ func beforeDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 }
 
 // AnnounceSession implements abilities.SessionAnnouncer.
-func (p *peers) AnnounceSession(ctx context.Context, node string, id host.SessionID, pool string) error {
+func (p *peers) AnnounceSession(ctx context.Context, node string, id driver.SessionID, pool string) error {
 	conn, err := p.conn(ctx, node)
 	if err != nil {
 		return err
@@ -198,5 +202,5 @@ func (p *peers) AnnounceSession(ctx context.Context, node string, id host.Sessio
 	if !w.GetExpected() {
 		return errdefs.New(errdefs.Unimplemented, "node %q is older than this one, and takes no sessions as they wake", node)
 	}
-	return host.NodeRoom{Owner: host.Owner{Node: node}, Pools: w.GetPools()}.Takes(host.Session{Pool: pool})
+	return balance.NodeRoom{Owner: driver.Owner{Node: node}, Pools: w.GetPools()}.Takes(driver.Session{Pool: pool})
 }

@@ -17,8 +17,11 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/balance"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/members"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -58,9 +61,9 @@ func newThreeNodes(t *testing.T) *threeNodes {
 func (a *threeNodes) add(ctx context.Context, id string) {
 	a.Helper()
 	n := &oneNode{Node: a.cluster.Add(id)}
-	pools := []host.PoolConfig{{Name: "main", Size: 1, Command: host.Command{Path: "fake"}}}
+	pools := []pool.Config{{Name: "main", Size: 1, Command: driver.Command{Path: "fake"}}}
 	if id == "n1" {
-		pools = append(pools, host.PoolConfig{Name: "own", Size: 1, Command: host.Command{Path: "fake"}})
+		pools = append(pools, pool.Config{Name: "own", Size: 1, Command: driver.Command{Path: "fake"}})
 	}
 	wait := tool("wait", func(ctx context.Context, _ *hosttest.Call) ([]byte, error) {
 		<-ctx.Done()
@@ -140,7 +143,7 @@ func (a *threeNodes) Dial(_ context.Context, id string) (grpc.ClientConnInterfac
 }
 
 // opened opens a session on the first node.
-func (a *threeNodes) opened(r host.Request) {
+func (a *threeNodes) opened(r driver.Request) {
 	a.Helper()
 	r.Tool, r.Pool = "echo", cmp.Or(r.Pool, "main")
 	c, err := a.nodes[0].engine.Open(a.Context(), r)
@@ -170,8 +173,8 @@ func (a *threeNodes) wantReason(what string, err error, want errdefs.Reason) {
 func TestSessionMovesToTheNodeThatIsNamedWhoeverIsAsked(t *testing.T) {
 	a := newThreeNodes(t)
 	for i := range a.nodes {
-		id := host.SessionID(fmt.Sprint("s", i))
-		a.opened(host.Request{Session: id})
+		id := driver.SessionID(fmt.Sprint("s", i))
+		a.opened(driver.Request{Session: id})
 		for _, want := range []string{"n1", "n2"} { // the second time it's there
 			if from, err := a.on(i).MoveSession(t.Context(), id, "n2"); err != nil || from != want {
 				t.Errorf("node %d: from %q, %v, want %s", i, from, err, want)
@@ -185,11 +188,11 @@ func TestSessionMovesToTheNodeThatIsNamedWhoeverIsAsked(t *testing.T) {
 
 func TestMoveSaysWhyItIsntMade(t *testing.T) {
 	a := newThreeNodes(t)
-	a.opened(host.Request{Session: "s", Pool: "main"})
-	a.opened(host.Request{Session: "only", Pool: "own"})
-	a.opened(host.Request{Session: "tied", Pool: "main", Availability: host.AvailabilityLocal})
-	a.opened(host.Request{Session: "busy", Pool: "main"})
-	try := func(id host.SessionID, node string) error {
+	a.opened(driver.Request{Session: "s", Pool: "main"})
+	a.opened(driver.Request{Session: "only", Pool: "own"})
+	a.opened(driver.Request{Session: "tied", Pool: "main", Availability: driver.AvailabilityLocal})
+	a.opened(driver.Request{Session: "busy", Pool: "main"})
+	try := func(id driver.SessionID, node string) error {
 		_, err := a.on(2).MoveSession(t.Context(), id, node)
 		return err
 	}
@@ -223,8 +226,8 @@ func olderOwner(r grpc.ServiceRegistrar) {
 
 func TestOwnersWordOnADeadlineArrivesBeforeIt(t *testing.T) {
 	a := newThreeNodes(t)
-	a.opened(host.Request{Session: "s", Pool: "main"})
-	c, err := a.nodes[0].engine.Open(t.Context(), host.Request{Tool: "wait", Session: "s", Pool: "main"})
+	a.opened(driver.Request{Session: "s", Pool: "main"})
+	c, err := a.nodes[0].engine.Open(t.Context(), driver.Request{Tool: "wait", Session: "s", Pool: "main"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -240,22 +243,22 @@ func TestOwnersWordOnADeadlineArrivesBeforeIt(t *testing.T) {
 
 // rebalanceLog records the plan and the results of a rebalance.
 type rebalanceLog struct {
-	plan host.Balance
+	plan balance.Balance
 	errs []errdefs.Reason
 }
 
 func (h *rebalanceLog) request(r rpc.Rebalance) rpc.Rebalance {
-	r.Planned = func(b host.Balance) { h.plan = b }
-	r.Done = func(_ host.Shift, err error) { h.errs = append(h.errs, errdefs.ReasonOf(err)) }
+	r.Planned = func(b balance.Balance) { h.plan = b }
+	r.Done = func(_ balance.Shift, err error) { h.errs = append(h.errs, errdefs.ReasonOf(err)) }
 	return r
 }
 
 func TestSessionsAreEvenedOutOverTheNodesThatAreUp(t *testing.T) {
 	a := newThreeNodes(t)
 	for i := range 9 {
-		a.opened(host.Request{Session: host.SessionID(fmt.Sprint("s", i)), Pool: "main"})
+		a.opened(driver.Request{Session: driver.SessionID(fmt.Sprint("s", i)), Pool: "main"})
 	}
-	a.opened(host.Request{Session: "only", Pool: "own"})
+	a.opened(driver.Request{Session: "only", Pool: "own"})
 	var dry rebalanceLog
 	if err := a.on(1).Rebalance(t.Context(), dry.request(rpc.Rebalance{DryRun: true})); err != nil || len(dry.plan.Shifts) != 6 || dry.errs != nil {
 		t.Errorf("%+v, %v", dry, err)
@@ -265,7 +268,7 @@ func TestSessionsAreEvenedOutOverTheNodesThatAreUp(t *testing.T) {
 	if err := a.on(1).Rebalance(t.Context(), some.request(rpc.Rebalance{})); err != nil || len(some.errs) != 4 {
 		t.Errorf("%+v, %v", some, err)
 	}
-	if diff := gocmp.Diff([]host.LeftOut{{Node: "n3", Why: "is draining"}}, some.plan.LeftOut); diff != "" {
+	if diff := gocmp.Diff([]balance.LeftOut{{Node: "n3", Why: "is draining"}}, some.plan.LeftOut); diff != "" {
 		t.Error(diff)
 	}
 	a.change(func() { a.view.Nodes[2].Status = "up" })
@@ -282,7 +285,7 @@ func TestSessionsAreEvenedOutOverTheNodesThatAreUp(t *testing.T) {
 func TestNodesThatDontAnswerTakeNoPart(t *testing.T) {
 	a := newThreeNodes(t)
 	for i := range 4 {
-		a.opened(host.Request{Session: host.SessionID(fmt.Sprint("s", i)), Pool: "main"})
+		a.opened(driver.Request{Session: driver.SessionID(fmt.Sprint("s", i)), Pool: "main"})
 	}
 	older := a.serve(olderOwner)
 	a.change(func() { a.nodes[1].conn, a.nodes[2].conn = nil, older })
@@ -291,7 +294,7 @@ func TestNodesThatDontAnswerTakeNoPart(t *testing.T) {
 	if err := a.on(0).Rebalance(t.Context(), h.request(rpc.Rebalance{})); err != nil || len(h.plan.Shifts) != 0 {
 		t.Errorf("%+v, %v", h, err)
 	}
-	want := []host.LeftOut{{Node: "n2", Why: "doesn't answer"}, {Node: "n3", Why: "is older than the node that was asked"}}
+	want := []balance.LeftOut{{Node: "n2", Why: "doesn't answer"}, {Node: "n3", Why: "is older than the node that was asked"}}
 	if diff := gocmp.Diff(want, h.plan.LeftOut); diff != "" {
 		t.Error(diff)
 	}
@@ -319,9 +322,9 @@ func (a *threeNodes) api(i int) snakepitv1.ClusterClient {
 func TestProgramsHearOfEachSessionThatMoves(t *testing.T) {
 	a := newThreeNodes(t)
 	for i := range 6 {
-		a.opened(host.Request{Session: host.SessionID(fmt.Sprint("s", i))})
+		a.opened(driver.Request{Session: driver.SessionID(fmt.Sprint("s", i))})
 	}
-	c, err := a.nodes[0].engine.Open(t.Context(), host.Request{Tool: "wait", Session: "s0", Pool: "main"})
+	c, err := a.nodes[0].engine.Open(t.Context(), driver.Request{Tool: "wait", Session: "s0", Pool: "main"})
 	if err != nil {
 		t.Fatal(err)
 	}

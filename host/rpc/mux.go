@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mux"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -41,7 +41,7 @@ func (a *api) callMuxed(s *mux.ServerStream) error {
 	if err := s.RecvMsg(&req); err != nil {
 		return err
 	}
-	var result host.Message
+	var result driver.Message
 	_, err := a.unary(s.Context(), &req, &grpc.UnaryServerInfo{FullMethod: snakepitv1.Host_Call_FullMethodName}, func(ctx context.Context, _ any) (_ any, err error) {
 		_, result, err = a.call(ctx, &req, unaryDoor{setHeader: s.SetHeader, inPlace: s.SharesMemory()})
 		return nil, err

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -20,7 +19,7 @@ import (
 // connection to a node; connections stay open, and their owner closes them. When a
 // connection breaks after a call was sent, the error is host_unreachable with
 // MayHaveRun. When it breaks earlier, the call hasn't run.
-func NewPeers(dial func(ctx context.Context, node string) (grpc.ClientConnInterface, error)) host.Peers {
+func NewPeers(dial func(ctx context.Context, node string) (grpc.ClientConnInterface, error)) driver.Peers {
 	return &peers{dial: dial, muxes: map[string]peerMux{}}
 }
 
@@ -32,11 +31,11 @@ type peers struct {
 	muxes map[string]peerMux // by node
 }
 
-// Open implements [host.Peers].
-func (p *peers) Open(ctx context.Context, node string, f host.Forwarded) (host.Running, host.Place, error) {
+// Open implements [driver.Peers].
+func (p *peers) Open(ctx context.Context, node string, f driver.Forwarded) (driver.Running, driver.Place, error) {
 	conn, err := p.conn(ctx, node)
 	if err != nil {
-		return nil, host.Place{}, err
+		return nil, driver.Place{}, err
 	}
 	r := newRemoteRun(ctx, node)
 	if readsByID(f.Request) && !f.Input {
@@ -44,12 +43,12 @@ func (p *peers) Open(ctx context.Context, node string, f host.Forwarded) (host.R
 	}
 	if r.stream, err = p.openPeerStream(r.streamCtx, node, conn); err != nil { //nolint:contextcheck // the run's own is within ctx
 		defer r.end(errEnded)
-		return nil, host.Place{}, peerError(r.ctx, node, err, hasNotRun) //nolint:contextcheck // likewise
+		return nil, driver.Place{}, peerError(r.ctx, node, err, hasNotRun) //nolint:contextcheck // likewise
 	}
 	place, err := r.open(f)
 	if err != nil {
 		r.end(errEnded)
-		return nil, host.Place{}, err
+		return nil, driver.Place{}, err
 	}
 	return r, place, nil
 }
@@ -70,8 +69,8 @@ func (p *peers) Reach(ctx context.Context, node string) error {
 	return err
 }
 
-// ServeTool implements [host.Peers].
-func (p *peers) ServeTool(ctx context.Context, node string, inv host.Invocation) ([]byte, error) {
+// ServeTool implements [driver.Peers].
+func (p *peers) ServeTool(ctx context.Context, node string, inv driver.Invocation) ([]byte, error) {
 	conn, err := p.conn(ctx, node)
 	if err != nil {
 		return nil, err
@@ -104,15 +103,15 @@ func (p *peers) ServeTool(ctx context.Context, node string, inv host.Invocation)
 	return result, nil
 }
 
-func untilDeadline(ctx context.Context, inv host.Invocation) (context.Context, context.CancelFunc) {
+func untilDeadline(ctx context.Context, inv driver.Invocation) (context.Context, context.CancelFunc) {
 	if inv.Deadline.IsZero() {
 		return context.WithCancel(ctx)
 	}
 	return context.WithDeadline(ctx, inv.Deadline)
 }
 
-// CloseSession implements [host.Peers].
-func (p *peers) CloseSession(ctx context.Context, node string, id host.SessionID) error {
+// CloseSession implements [driver.Peers].
+func (p *peers) CloseSession(ctx context.Context, node string, id driver.SessionID) error {
 	conn, err := p.conn(ctx, node)
 	if err != nil {
 		return err
@@ -123,7 +122,7 @@ func (p *peers) CloseSession(ctx context.Context, node string, id host.SessionID
 
 // TerminateSession implements [driver.SessionTerminator]. A node of an earlier version
 // waits for the session's calls.
-func (p *peers) TerminateSession(ctx context.Context, node string, id host.SessionID) error {
+func (p *peers) TerminateSession(ctx context.Context, node string, id driver.SessionID) error {
 	conn, err := p.conn(ctx, node)
 	if err != nil {
 		return err
@@ -133,7 +132,7 @@ func (p *peers) TerminateSession(ctx context.Context, node string, id host.Sessi
 }
 
 // SessionUse implements [driver.SessionObserver].
-func (p *peers) SessionUse(ctx context.Context, node string, id host.SessionID) (driver.SessionUse, error) {
+func (p *peers) SessionUse(ctx context.Context, node string, id driver.SessionID) (driver.SessionUse, error) {
 	conn, err := p.conn(ctx, node)
 	if err != nil {
 		return driver.SessionUse{}, err
@@ -142,8 +141,8 @@ func (p *peers) SessionUse(ctx context.Context, node string, id host.SessionID) 
 	return sessionUseFrom(r.GetUse()), peerError(ctx, node, err, hasNotRun)
 }
 
-// MoveSession implements [host.Peers].
-func (p *peers) MoveSession(ctx context.Context, node string, id host.SessionID, to host.Owner) error {
+// MoveSession implements [driver.Peers].
+func (p *peers) MoveSession(ctx context.Context, node string, id driver.SessionID, to driver.Owner) error {
 	conn, err := p.conn(ctx, node)
 	if err != nil {
 		return err
@@ -153,8 +152,8 @@ func (p *peers) MoveSession(ctx context.Context, node string, id host.SessionID,
 	return peerError(ctx, node, err, mayHaveRun)
 }
 
-// HandOver implements [host.Peers].
-func (p *peers) HandOver(ctx context.Context, node string, saved host.SavedSession) error {
+// HandOver implements [driver.Peers].
+func (p *peers) HandOver(ctx context.Context, node string, saved driver.SavedSession) error {
 	conn, err := p.conn(ctx, node)
 	if err != nil {
 		return err

@@ -20,6 +20,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -29,7 +30,7 @@ import (
 type otherNode struct {
 	engine *host.Host
 	server *rpc.PeerServer
-	peers  host.Peers
+	peers  driver.Peers
 	conns  func() // breaks every connection
 }
 
@@ -39,7 +40,7 @@ func newOtherNode(t *testing.T, tools ...hosttest.Tool) *otherNode {
 	t.Cleanup(func() { goleak.VerifyNone(t) })
 	engine, err := host.New(host.Config{
 		Node: "n2", Launcher: &hosttest.Launcher{Tools: tools, Slots: 4}, ShutdownTimeout: -1, StreamTimeout: time.Hour,
-		Pools: []host.PoolConfig{{Name: "main", Size: 1, Command: host.Command{Path: "fake"}}},
+		Pools: []pool.Config{{Name: "main", Size: 1, Command: driver.Command{Path: "fake"}}},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -69,12 +70,12 @@ func newOtherNode(t *testing.T, tools ...hosttest.Tool) *otherNode {
 	return o
 }
 
-func forwarded(tool string, payload []byte) host.Forwarded {
-	return host.Forwarded{Request: host.Request{Tool: tool, Payload: payload}, ID: "call-1", From: "n1"}
+func forwarded(tool string, payload []byte) driver.Forwarded {
+	return driver.Forwarded{Request: driver.Request{Tool: tool, Payload: payload}, ID: "call-1", From: "n1"}
 }
 
 // last reads a call to its end.
-func last(ctx context.Context, r host.Running) (chunks [][]byte, result []byte, err error) {
+func last(ctx context.Context, r driver.Running) (chunks [][]byte, result []byte, err error) {
 	for {
 		m, err := r.Recv(ctx)
 		switch {
@@ -89,7 +90,7 @@ func last(ctx context.Context, r host.Running) (chunks [][]byte, result []byte, 
 }
 
 func TestCallRunsOnTheOtherNodeAsItWas(t *testing.T) {
-	var seen atomic.Pointer[host.Invocation]
+	var seen atomic.Pointer[driver.Invocation]
 	o := newOtherNode(t, tool("look", func(_ context.Context, c *hosttest.Call) ([]byte, error) {
 		seen.Store(&c.Invocation)
 		return []byte("done"), nil
@@ -283,7 +284,7 @@ func TestNodeThatCannotBeDialledHasRunNothing(t *testing.T) {
 		if errdefs.ReasonOf(err) != errdefs.HostUnreachable || errdefs.MayHaveRun(err) {
 			t.Errorf("%s: %v", name, err)
 		}
-		if _, err := p.ServeTool(t.Context(), "n2", host.Invocation{Tool: "t"}); errdefs.ReasonOf(err) != errdefs.HostUnreachable || errdefs.MayHaveRun(err) {
+		if _, err := p.ServeTool(t.Context(), "n2", driver.Invocation{Tool: "t"}); errdefs.ReasonOf(err) != errdefs.HostUnreachable || errdefs.MayHaveRun(err) {
 			t.Errorf("%s: a tool: %v", name, err)
 		}
 	}
@@ -308,7 +309,7 @@ func TestConnectionThatBreaksMayHaveRunTheCall(t *testing.T) {
 func TestConnectionThatBreaksBeforeTheAnswerMayHaveRunTheCall(t *testing.T) {
 	began, ended := make(chan error, 8), make(chan error, 8)
 	o := newOtherNode(t, stuckTool(began, ended))
-	var running []host.Running
+	var running []driver.Running
 	for range 4 { // all slots of the worker
 		run, _, err := o.peers.Open(t.Context(), "n2", forwarded("stuck", nil))
 		if err != nil {
@@ -340,11 +341,11 @@ func TestNodeWithoutAnEngineRefusesAll(t *testing.T) {
 	o := newOtherNode(t, echo())
 	o.server.Bind(nil)
 	_, _, err := o.peers.Open(t.Context(), "n2", forwarded("echo", nil))
-	_, served := o.peers.ServeTool(t.Context(), "n2", host.Invocation{Tool: "t"})
+	_, served := o.peers.ServeTool(t.Context(), "n2", driver.Invocation{Tool: "t"})
 	for name, err := range map[string]error{
 		"open": err, "tool": served, "close": o.peers.CloseSession(t.Context(), "n2", "s"),
-		"hand over": o.peers.HandOver(t.Context(), "n2", host.SavedSession{ID: "s"}),
-		"move":      o.peers.MoveSession(t.Context(), "n2", "s", host.Owner{Node: "n3"}),
+		"hand over": o.peers.HandOver(t.Context(), "n2", driver.SavedSession{ID: "s"}),
+		"move":      o.peers.MoveSession(t.Context(), "n2", "s", driver.Owner{Node: "n3"}),
 	} {
 		if errdefs.ReasonOf(err) != errdefs.HostUnreachable || errdefs.MayHaveRun(err) {
 			t.Errorf("%s: %v", name, err)
@@ -355,18 +356,18 @@ func TestNodeWithoutAnEngineRefusesAll(t *testing.T) {
 func TestHostToolOfAnotherNodeIsCalled(t *testing.T) {
 	o := newOtherNode(t, echo())
 	args := bytes.Repeat([]byte("x"), 3<<20)
-	var ancestors []host.SessionID
-	var callers []host.RunningCall
-	if _, err := o.engine.Offer(host.HostTool{Tool: host.Tool{Name: "double"}, Exposed: true, Func: func(ctx context.Context, args []byte) ([]byte, error) {
+	var ancestors []driver.SessionID
+	var callers []driver.RunningCall
+	if _, err := o.engine.Offer(host.HostTool{Tool: driver.Tool{Name: "double"}, Exposed: true, Func: func(ctx context.Context, args []byte) ([]byte, error) {
 		ancestors, callers = host.Ancestors(ctx), host.Callers(ctx)
 		return append(args, args...), nil
 	}}); err != nil {
 		t.Fatal(err)
 	}
-	want := []host.SessionID{"inner", "outer"}
-	running := []host.RunningCall{{Worker: "ml-1", ID: "c"}, {Worker: "gpu-1", ID: "b"}}
+	want := []driver.SessionID{"inner", "outer"}
+	running := []driver.RunningCall{{Worker: "ml-1", ID: "c"}, {Worker: "gpu-1", ID: "b"}}
 	ctx := host.WithCallers(host.WithAncestors(t.Context(), want), running)
-	got, err := o.peers.ServeTool(ctx, "n2", host.Invocation{ID: "c", Tool: "double", Payload: args, Session: "inner"})
+	got, err := o.peers.ServeTool(ctx, "n2", driver.Invocation{ID: "c", Tool: "double", Payload: args, Session: "inner"})
 	if err != nil || len(got) != 2*len(args) {
 		t.Errorf("%d bytes, %v", len(got), err)
 	}
@@ -380,17 +381,17 @@ func TestHostToolOfAnotherNodeIsCalled(t *testing.T) {
 
 func TestSavedSessionsAndEndsReachTheOtherNode(t *testing.T) {
 	o := newOtherNode(t, echo())
-	run, _, err := o.peers.Open(t.Context(), "n2", host.Forwarded{Request: host.Request{Tool: "echo", Session: "s"}, ID: "c", From: "n1"})
+	run, _, err := o.peers.Open(t.Context(), "n2", driver.Forwarded{Request: driver.Request{Tool: "echo", Session: "s"}, ID: "c", From: "n1"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := last(t.Context(), run); err != nil {
 		t.Fatal(err)
 	}
-	if err := o.peers.HandOver(t.Context(), "n2", host.SavedSession{ID: "t", Epoch: 1, Saved: []byte("x")}); err != nil {
+	if err := o.peers.HandOver(t.Context(), "n2", driver.SavedSession{ID: "t", Epoch: 1, Saved: []byte("x")}); err != nil {
 		t.Errorf("hand over: %v", err)
 	}
-	if err := o.peers.HandOver(t.Context(), "n2", host.SavedSession{ID: "t", Epoch: 1, Saved: make([]byte, 9<<20)}); errdefs.ReasonOf(err) != errdefs.PayloadTooLarge {
+	if err := o.peers.HandOver(t.Context(), "n2", driver.SavedSession{ID: "t", Epoch: 1, Saved: make([]byte, 9<<20)}); errdefs.ReasonOf(err) != errdefs.PayloadTooLarge {
 		t.Errorf("too much: %v", err)
 	}
 	closer, _ := o.peers.(driver.IdleSessionCloser)

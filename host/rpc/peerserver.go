@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mux"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/internal/calls"
@@ -104,11 +105,11 @@ func (s *PeerServer) relay(ss peerStream, call *host.Call, input bool) error {
 	if input {
 		s.readers.Go(func() { relayPeerInput(ss, call, &inputErr) })
 	}
-	err := calls.ReadEach(ss.Context(), call, func(m host.Message) error { return sendToPeer(ss, m) })
+	err := calls.ReadEach(ss.Context(), call, func(m driver.Message) error { return sendToPeer(ss, m) })
 	return inputErr.replace(err)
 }
 
-func sendToPeer(ss peerStream, m host.Message) error {
+func sendToPeer(ss peerStream, m driver.Message) error {
 	next := &snakepitv1.PeerOpenResponse{}
 	switch {
 	case m.Progress != nil:
@@ -185,7 +186,7 @@ func (s *PeerServer) CloseSession(ctx context.Context, req *snakepitv1.PeerClose
 	if req.GetTerminate() {
 		end = engine.TerminateForwarded
 	}
-	if err := end(ctx, host.SessionID(req.GetSession())); err != nil {
+	if err := end(ctx, driver.SessionID(req.GetSession())); err != nil {
 		return nil, err
 	}
 	return &snakepitv1.PeerCloseSessionResponse{}, nil
@@ -198,7 +199,7 @@ func (s *PeerServer) GetSessionUse(ctx context.Context, req *snakepitv1.PeerGetS
 	if err != nil {
 		return nil, err
 	}
-	use, err := engine.SessionUse(ctx, host.SessionID(req.GetSession()))
+	use, err := engine.SessionUse(ctx, driver.SessionID(req.GetSession()))
 	if err != nil {
 		return nil, err
 	}
@@ -216,7 +217,7 @@ func (s *PeerServer) HandOver(ss grpc.ClientStreamingServer[snakepitv1.PeerHandO
 	if err != nil {
 		return err
 	}
-	saved := host.SavedSession{ID: host.SessionID(first.GetSaved().GetSession()), Epoch: first.GetSaved().GetEpoch(), Saved: payload}
+	saved := driver.SavedSession{ID: driver.SessionID(first.GetSaved().GetSession()), Epoch: first.GetSaved().GetEpoch(), Saved: payload}
 	if err := engine.TakeSaved(saved); err != nil {
 		return err
 	}
@@ -232,8 +233,8 @@ func (s *PeerServer) MoveSession(ctx context.Context, req *snakepitv1.PeerMoveSe
 	}
 	ctx, cancel := beforeDeadline(ctx)
 	defer cancel()
-	to := host.Owner{Node: req.GetNode(), Incarnation: req.GetIncarnation()}
-	if err := engine.HandOverSession(sessions.ByHand(ctx), host.SessionID(req.GetSession()), to); err != nil {
+	to := driver.Owner{Node: req.GetNode(), Incarnation: req.GetIncarnation()}
+	if err := engine.HandOverSession(sessions.ByHand(ctx), driver.SessionID(req.GetSession()), to); err != nil {
 		return nil, err
 	}
 	return &snakepitv1.PeerMoveSessionResponse{}, nil
@@ -246,7 +247,7 @@ func (s *PeerServer) Room(_ context.Context, req *snakepitv1.PeerRoomRequest) (_
 	if err != nil {
 		return nil, err
 	}
-	isExpected := engine.ExpectSession(host.SessionID(req.GetArriving())) == nil
+	isExpected := engine.ExpectSession(driver.SessionID(req.GetArriving())) == nil
 	return &snakepitv1.PeerRoomResponse{Pools: engine.Room(), Expected: isExpected}, nil
 }
 

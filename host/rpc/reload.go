@@ -7,6 +7,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -20,7 +22,7 @@ func (a *api) Reload(req *snakepitv1.ReloadRequest, stream grpc.ServerStreamingS
 		reload = a.engine.Reload
 	}
 	var unsent error
-	err := reload(ctx, req.GetPool(), host.ReloadOptions{Progress: func(p host.ReloadProgress) {
+	err := reload(ctx, req.GetPool(), host.ReloadOptions{Progress: func(p pool.ReloadProgress) {
 		if unsent != nil {
 			return
 		}
@@ -32,13 +34,13 @@ func (a *api) Reload(req *snakepitv1.ReloadRequest, stream grpc.ServerStreamingS
 	return cmp.Or(unsent, err)
 }
 
-func reloadResponseOf(p host.ReloadProgress) *snakepitv1.ReloadResponse {
+func reloadResponseOf(p pool.ReloadProgress) *snakepitv1.ReloadResponse {
 	return &snakepitv1.ReloadResponse{Pool: p.Pool, Total: count(p.Total), Replaced: count(p.Replaced), Worker: string(p.Worker), Warning: p.Warning}
 }
 
 // DrainWorker implements snakepitv1.HostServer.
 func (a *api) DrainWorker(ctx context.Context, req *snakepitv1.DrainWorkerRequest) (*snakepitv1.DrainWorkerResponse, error) {
-	if err := a.engine.DrainWorker(ctx, host.WorkerID(req.GetWorker())); err != nil {
+	if err := a.engine.DrainWorker(ctx, driver.WorkerID(req.GetWorker())); err != nil {
 		return nil, err
 	}
 	return &snakepitv1.DrainWorkerResponse{}, nil
@@ -46,7 +48,7 @@ func (a *api) DrainWorker(ctx context.Context, req *snakepitv1.DrainWorkerReques
 
 // KillWorker implements snakepitv1.HostServer.
 func (a *api) KillWorker(ctx context.Context, req *snakepitv1.KillWorkerRequest) (*snakepitv1.KillWorkerResponse, error) {
-	if err := a.engine.KillWorker(ctx, host.WorkerID(req.GetWorker())); err != nil {
+	if err := a.engine.KillWorker(ctx, driver.WorkerID(req.GetWorker())); err != nil {
 		return nil, err
 	}
 	return &snakepitv1.KillWorkerResponse{}, nil

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/policy"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -54,7 +54,7 @@ func (a *api) poolOf(ctx context.Context, t Target) string {
 		}
 	}
 	if t.Session != "" {
-		s, _ := a.engine.SessionDetails(ctx, host.SessionID(t.Session)) // an unknown session is in no pool
+		s, _ := a.engine.SessionDetails(ctx, driver.SessionID(t.Session)) // an unknown session is in no pool
 		return s.Pool
 	}
 	return t.Pool

@@ -19,7 +19,9 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -32,7 +34,7 @@ func serve(t *testing.T, tools ...hosttest.Tool) (api snakepitv1.HostClient, sto
 	t.Cleanup(func() { goleak.VerifyNone(t) })
 	engine, err := host.New(host.Config{
 		Launcher: &hosttest.Launcher{Tools: tools}, ShutdownTimeout: -1,
-		Pools: []host.PoolConfig{{Name: "main", Size: 1, Command: host.Command{Path: "fake"}}},
+		Pools: []pool.Config{{Name: "main", Size: 1, Command: driver.Command{Path: "fake"}}},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -57,7 +59,7 @@ func serve(t *testing.T, tools ...hosttest.Tool) (api snakepitv1.HostClient, sto
 }
 
 func tool(name string, run func(ctx context.Context, call *hosttest.Call) ([]byte, error)) hosttest.Tool {
-	return hosttest.Tool{Tool: host.Tool{Name: name, InputStream: "chunks"}, Run: run}
+	return hosttest.Tool{Tool: driver.Tool{Name: name, InputStream: "chunks"}, Run: run}
 }
 
 func echo() hosttest.Tool {

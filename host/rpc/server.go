@@ -19,6 +19,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/events"
 	"github.com/snakepit-go/snakepit/host/internal/mux"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -58,7 +59,7 @@ type Config struct {
 	Overrides PoolOverrides
 	// Owner tells where clients reach the node that owns a session; empty: this node,
 	// or unknown. Nil: the host isn't a node of a cluster.
-	Owner func(session host.SessionID) (address string)
+	Owner func(session driver.SessionID) (address string)
 	// OtherNodes tells where clients reach the other nodes of the cluster. Nil: the host isn't
 	// a node.
 	OtherNodes func() []string

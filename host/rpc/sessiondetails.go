@@ -15,7 +15,7 @@ import (
 
 // GetSession implements snakepitv1.HostServer.
 func (a *api) GetSession(ctx context.Context, req *snakepitv1.GetSessionRequest) (*snakepitv1.GetSessionResponse, error) {
-	d, err := a.engine.SessionDetails(ctx, host.SessionID(req.GetSession()))
+	d, err := a.engine.SessionDetails(ctx, driver.SessionID(req.GetSession()))
 	if err != nil {
 		return nil, err
 	}

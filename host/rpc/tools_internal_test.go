@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -44,14 +45,14 @@ func TestListForACallWaitsAsTheCallWould(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				launcher := &hosttest.Launcher{Tools: []hosttest.Tool{{Tool: host.Tool{Name: "echo"}}}}
+				launcher := &hosttest.Launcher{Tools: []hosttest.Tool{{Tool: driver.Tool{Name: "echo"}}}}
 				launcher.OnLaunch = func(ctx context.Context, _ driver.Spec, _ int) error {
 					if !sleep.For(ctx, start) {
 						return ctx.Err()
 					}
 					return c.failure
 				}
-				engine, err := host.New(host.Config{Launcher: launcher, Pools: []host.PoolConfig{{Name: "ml", Size: 1, Command: host.Command{Path: "fake"}}}})
+				engine, err := host.New(host.Config{Launcher: launcher, Pools: []pool.Config{{Name: "ml", Size: 1, Command: driver.Command{Path: "fake"}}}})
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -7,13 +7,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 func TestToolSurvivesTheRoundTrip(t *testing.T) {
-	want := host.Tool{
+	want := driver.Tool{
 		Name: "n", Description: "d", InputSchema: "i", OutputSchema: "o", Stream: true, InputStream: "s", Idempotent: true, Cancel: "kill", Timeout: 5 * time.Second,
 	}
 	if diff := cmp.Diff(want, toolOf(protoTool(want))); diff != "" {
@@ -30,9 +29,9 @@ func TestRequestHasAllThatTheInvocationSays(t *testing.T) {
 		Tool: "t", Pool: "p", Session: "s", MustExist: true, Idempotent: true, Metadata: map[string]string{"a": "b"},
 		Caller: "c", Priority: -1, Affinity: "strict_queue", Concurrent: true, Availability: "local",
 	}, []byte("{}"), codec)
-	want := host.Request{
+	want := driver.Request{
 		Tool: "t", Payload: []byte{0x80}, Pool: "p", Session: "s", MustExist: true, Idempotent: true, Metadata: map[string]string{"a": "b"},
-		Caller: "c", Priority: host.PriorityLow, Affinity: host.AffinityStrictQueue, Concurrent: true, Availability: host.AvailabilityLocal,
+		Caller: "c", Priority: driver.PriorityLow, Affinity: driver.AffinityStrictQueue, Concurrent: true, Availability: driver.AvailabilityLocal,
 	}
 	if diff := cmp.Diff(want, got); err != nil || diff != "" {
 		t.Errorf("%v (-want +got):\n%s", err, diff)

@@ -16,7 +16,9 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/inprocess"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/snakepittest/internal/fakejobs"
 	"github.com/snakepit-go/snakepit/plugin/worker"
 )
@@ -91,11 +93,11 @@ func Open(pools ...Pool) (*Host, error) { return open(os.Stderr, pools) }
 
 func open(log io.Writer, pools []Pool) (*Host, error) {
 	pools = slices.Clone(pools)
-	configs := make([]host.PoolConfig, len(pools))
+	configs := make([]pool.Config, len(pools))
 	for i := range pools {
 		pools[i].Name = cmp.Or(pools[i].Name, "default")
 		configs[i] = pools[i].PoolConfig
-		configs[i].Command = host.Command{Path: "snakepittest", Adapter: cmp.Or(pools[i].Adapter.Name, "snakepittest")}
+		configs[i].Command = driver.Command{Path: "snakepittest", Adapter: cmp.Or(pools[i].Adapter.Name, "snakepittest")}
 	}
 	l := newLauncher(pools)
 	engine, err := host.New(host.Config{

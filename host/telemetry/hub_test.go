@@ -172,7 +172,7 @@ func TestProcessorTimeDoesNotFallWhenAWorkerEnds(t *testing.T) {
 		used float64
 		want string
 	}{{"a", 2, "2"}, {"a", 3, "3"}, {"a", 0, "3"}, {"b", 1, "4"}} {
-		s.Workers, s.CPUSeconds = []host.WorkerStatus{{ID: step.id, Pool: "ml"}}, map[driver.WorkerID]float64{step.id: step.used}
+		s.Workers, s.CPUSeconds = []pool.WorkerStatus{{ID: step.id, Pool: "ml"}}, map[driver.WorkerID]float64{step.id: step.used}
 		wantLines(t, h, `worker_cpu_seconds_total{pool="ml"} `+step.want)
 	}
 }

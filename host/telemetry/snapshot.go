@@ -5,6 +5,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/host/members"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/stats"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
@@ -14,7 +15,7 @@ import (
 type Snapshot struct {
 	host.Status
 
-	Workers     []host.WorkerStatus
+	Workers     []pool.WorkerStatus
 	CPUSeconds  map[driver.WorkerID]float64
 	Tools       map[string]map[string]stats.ToolTotals // by pool and tool
 	Healthy     map[string]bool                        // by pool

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -14,16 +14,16 @@ import (
 // only slot the first call of all holds.
 func TestCallThatWaitsForItselfEndsAtOnceByEveryDoor(t *testing.T) {
 	w := newWorld(t)
-	echo := host.Request{Tool: "echo", Pool: "ml"}
+	echo := driver.Request{Tool: "echo", Pool: "ml"}
 	for _, d := range w.doors {
-		for name, session := range map[string]host.SessionID{"none": "", "own": "mine", "other": "other"} {
+		for name, session := range map[string]driver.SessionID{"none": "", "own": "mine", "other": "other"} {
 			back := echo
 			back.Session = session
 			if err := w.nested(d, d.name+"."+name, back); errdefs.ReasonOf(err) != errdefs.CallCycle {
 				t.Errorf("%s: the call back with session %q ended with %v", d.name, session, err)
 			}
 		}
-		if err := w.nested(d, d.name+".free", host.Request{Tool: "echo", Pool: "gpu"}); err != nil {
+		if err := w.nested(d, d.name+".free", driver.Request{Tool: "echo", Pool: "gpu"}); err != nil {
 			t.Errorf("%s: a call to a free pool ended with %v", d.name, err)
 		}
 		through := make(chan error, 1)
@@ -31,7 +31,7 @@ func TestCallThatWaitsForItselfEndsAtOnceByEveryDoor(t *testing.T) {
 			through <- d.call(ctx, echo)
 			return nil, nil
 		})
-		err := w.nested(d, d.name+".outer", host.Request{Tool: "ask", Pool: "gpu", Payload: []byte(d.name + ".inner")})
+		err := w.nested(d, d.name+".outer", driver.Request{Tool: "ask", Pool: "gpu", Payload: []byte(d.name + ".inner")})
 		if inner := outcome(through); err != nil || errdefs.ReasonOf(inner) != errdefs.CallCycle {
 			t.Errorf("%s: the call back through another pool ended with %v, and the one around it with %v", d.name, inner, err)
 		}
@@ -39,7 +39,7 @@ func TestCallThatWaitsForItselfEndsAtOnceByEveryDoor(t *testing.T) {
 }
 
 // nested has a worker of ml call a host tool that makes a call, and returns the error of that.
-func (w *world) nested(d door, name string, r host.Request) error {
+func (w *world) nested(d door, name string, r driver.Request) error {
 	w.Helper()
 	ended := make(chan error, 1)
 	w.offered(d, name, func(ctx context.Context, _ []byte) ([]byte, error) {
@@ -48,7 +48,7 @@ func (w *world) nested(d door, name string, r host.Request) error {
 	})
 	ctx, cancel := context.WithTimeout(w.Context(), 10*time.Second)
 	defer cancel()
-	if err := call(ctx, w.pool, host.Request{Tool: "ask", Pool: "ml", Session: "mine", Payload: []byte(name)}); err != nil {
+	if err := call(ctx, w.pool, driver.Request{Tool: "ask", Pool: "ml", Session: "mine", Payload: []byte(name)}); err != nil {
 		w.Errorf("%s: %v", name, err)
 	}
 	return outcome(ended)
@@ -74,10 +74,10 @@ func TestCallAfterTheFunctionsEndIsPartOfNoCall(t *testing.T) {
 			left <- context.WithoutCancel(ctx)
 			return nil, nil
 		})
-		if err := call(t.Context(), w.pool, host.Request{Tool: "ask", Pool: "ml", Payload: []byte(d.name)}); err != nil {
+		if err := call(t.Context(), w.pool, driver.Request{Tool: "ask", Pool: "ml", Payload: []byte(d.name)}); err != nil {
 			t.Fatal(err)
 		}
-		if err := d.call(<-left, host.Request{Tool: "echo", Pool: "ml"}); err != nil {
+		if err := d.call(<-left, driver.Request{Tool: "echo", Pool: "ml"}); err != nil {
 			t.Errorf("%s: %v", d.name, err)
 		}
 	}

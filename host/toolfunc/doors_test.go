@@ -17,8 +17,10 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/logging"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
 )
 
@@ -30,7 +32,7 @@ type door struct {
 	log   *text // what the program that offers the function logs
 	offer func(t *testing.T, name string, f function)
 	// call makes a call from within the function.
-	call func(ctx context.Context, r host.Request) error
+	call func(ctx context.Context, r driver.Request) error
 }
 
 // world is a node with two pools of one slot each, another node without a pool, and their
@@ -50,7 +52,7 @@ func newWorld(t *testing.T) *world {
 	cluster := hosttest.NewCluster()
 	t.Cleanup(cluster.Wait)
 	here, there := &text{}, &text{}
-	pool := host.PoolConfig{Name: "ml", Command: host.Command{Path: "fake"}, Size: 1}
+	pool := pool.Config{Name: "ml", Command: driver.Command{Path: "fake"}, Size: 1}
 	other := pool
 	other.Name = "gpu"
 	first, second := node(t, cluster, "n1", here, pool, other), node(t, cluster, "n2", there)
@@ -63,7 +65,7 @@ func newWorld(t *testing.T) *world {
 	}}
 }
 
-func node(t *testing.T, cluster *hosttest.Cluster, id string, log *text, pools ...host.PoolConfig) *host.Host {
+func node(t *testing.T, cluster *hosttest.Cluster, id string, log *text, pools ...pool.Config) *host.Host {
 	t.Helper()
 	member := cluster.Add(id)
 	engine, err := host.New(host.Config{
@@ -84,10 +86,10 @@ func node(t *testing.T, cluster *hosttest.Cluster, id string, log *text, pools .
 
 func tools() []hosttest.Tool {
 	return []hosttest.Tool{
-		{Tool: host.Tool{Name: "ask"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		{Tool: driver.Tool{Name: "ask"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 			return c.Host(ctx, string(c.Payload), nil)
 		}},
-		{Tool: host.Tool{Name: "echo"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) { return c.Payload, nil }},
+		{Tool: driver.Tool{Name: "echo"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) { return c.Payload, nil }},
 	}
 }
 
@@ -108,11 +110,11 @@ func embedded(name string, engine *host.Host, log *text) door {
 		name: name, log: log,
 		offer: func(t *testing.T, name string, f function) {
 			t.Helper()
-			if _, err := engine.Offer(host.HostTool{Tool: host.Tool{Name: name}, Exposed: true, Func: f}); err != nil {
+			if _, err := engine.Offer(host.HostTool{Tool: driver.Tool{Name: name}, Exposed: true, Func: f}); err != nil {
 				t.Fatal(err)
 			}
 		},
-		call: func(ctx context.Context, r host.Request) error { return call(ctx, engine, r) },
+		call: func(ctx context.Context, r driver.Request) error { return call(ctx, engine, r) },
 	}
 }
 
@@ -148,14 +150,14 @@ func byClient(t *testing.T, name, target string) door {
 				t.Fatal(err)
 			}
 		},
-		call: func(ctx context.Context, r host.Request) error {
+		call: func(ctx context.Context, r driver.Request) error {
 			_, err := c.CallRaw(ctx, r.Tool, client.Payload{Data: r.Payload}, snakepit.Pool(r.Pool), snakepit.Session(string(r.Session)))
 			return err
 		},
 	}
 }
 
-func call(ctx context.Context, engine *host.Host, r host.Request) error {
+func call(ctx context.Context, engine *host.Host, r driver.Request) error {
 	c, err := engine.Open(ctx, r)
 	if err != nil {
 		return err
@@ -174,7 +176,7 @@ func (w *world) offered(d door, name string, f function) {
 
 // awaitTool returns once a node knows a tool.
 func awaitTool(engine *host.Host, name string) {
-	for !slices.ContainsFunc(engine.Tools(""), func(t host.OfferedTool) bool { return t.Name == name }) {
+	for !slices.ContainsFunc(engine.Tools(""), func(t driver.OfferedTool) bool { return t.Name == name }) {
 		<-time.After(time.Millisecond)
 	}
 }

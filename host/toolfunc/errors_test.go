@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -40,7 +40,7 @@ func TestErrorOfAHostToolIsTheSameByEveryDoor(t *testing.T) {
 		for _, d := range w.doors {
 			name := d.name + "." + tt.name
 			w.offered(d, name, func(ctx context.Context, _ []byte) ([]byte, error) { return nil, tt.f(ctx) })
-			for by, req := range map[string]host.Request{"a worker": {Tool: "ask", Pool: "ml", Payload: []byte(name)}, "a Go caller": {Tool: name}} {
+			for by, req := range map[string]driver.Request{"a worker": {Tool: "ask", Pool: "ml", Payload: []byte(name)}, "a Go caller": {Tool: name}} {
 				err := call(t.Context(), w.pool, req)
 				if errdefs.ReasonOf(err) != tt.reason || !strings.Contains(err.Error(), tt.shown) || strings.Contains(err.Error(), secret) {
 					t.Errorf("%s, for %s: %v; want %s with %q", name, by, err, tt.reason, tt.shown)

@@ -163,12 +163,3 @@ func Signal(id ID, sig unix.Signal) bool {
 	defer p.Close()
 	return p.Signal(sig) == nil
 }
-
-// Pinned is the earlier name of [Handle].
-type Pinned = Handle
-
-// Pin is the earlier name of [Open].
-func Pin(id ID) (*Handle, error) { return Open(id) }
-
-// Adopt is the earlier name of [FromFD].
-func Adopt(fd int) (*Handle, error) { return FromFD(fd) }

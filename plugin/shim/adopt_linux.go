@@ -28,14 +28,6 @@ func AttachAdopter(socket, instance string, s Settings) (*Client, error) {
 // Adopted reports whether the shim was another host's.
 func (c *Client) Adopted() bool { return c.adopted }
 
-// AttachHeir is the earlier name of [AttachAdopter].
-func AttachHeir(socket, instance string, s Settings) (*Client, error) {
-	return AttachAdopter(socket, instance, s)
-}
-
-// Heir is the earlier name of [Client.Adopted].
-func (c *Client) Heir() bool { return c.Adopted() }
-
 // Guard is the shim's guard, as the PID namespace around the pair numbers it. Its pid is zero
 // if the shim didn't report it.
 func (c *Client) Guard() proc.ID { return c.guard }

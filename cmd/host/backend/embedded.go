@@ -6,8 +6,9 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/postgres"
 	"github.com/snakepit-go/snakepit/host/s3"
 	"github.com/snakepit-go/snakepit/host/sqlite"
@@ -91,7 +92,7 @@ func (h embedded) Call(ctx context.Context, inv Invocation) ([]byte, error) {
 		return nil, err
 	}
 	defer c.Close()
-	m, err := calls.ReadResult(ctx, c, func(p host.Progress) {
+	m, err := calls.ReadResult(ctx, c, func(p driver.Progress) {
 		if inv.OnProgress != nil {
 			inv.OnProgress(snakepit.Progress{Done: p.Done, Total: p.Total, Message: p.Message})
 		}
@@ -128,20 +129,20 @@ func (h embedded) Workers(context.Context) ([]WorkerStatus, error) {
 }
 
 // Reload implements Host.
-func (h embedded) Reload(ctx context.Context, pool string, step func(ReloadStep)) error {
-	return h.Host.Reload(ctx, pool, func(r host.ReloadProgress) {
+func (h embedded) Reload(ctx context.Context, name string, step func(ReloadStep)) error {
+	return h.Host.Reload(ctx, name, func(r pool.ReloadProgress) {
 		step(ReloadStep{Pool: r.Pool, Total: r.Total, Replaced: r.Replaced, Worker: string(r.Worker), Warning: r.Warning})
 	})
 }
 
 // DrainWorker implements Host.
 func (h embedded) DrainWorker(ctx context.Context, id string) error {
-	return h.Host.DrainWorker(ctx, host.WorkerID(id))
+	return h.Host.DrainWorker(ctx, driver.WorkerID(id))
 }
 
 // KillWorker implements Host.
 func (h embedded) KillWorker(ctx context.Context, id string) error {
-	return h.Host.KillWorker(ctx, host.WorkerID(id))
+	return h.Host.KillWorker(ctx, driver.WorkerID(id))
 }
 
 // Sessions implements Host.

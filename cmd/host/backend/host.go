@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -101,7 +101,7 @@ func (inv Invocation) options() []snakepit.CallOption {
 	if inv.Declared {
 		all = append(all, snakepit.Declared())
 	}
-	if inv.Availability == string(host.AvailabilityLocal) {
+	if inv.Availability == string(driver.AvailabilityLocal) {
 		all = append(all, snakepit.Local())
 	}
 	return all

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
@@ -60,10 +61,10 @@ func sessionDetailsOf(d host.SessionDetails) SessionDetails {
 		TTL: max(d.TTL, 0).Seconds(), State: []SessionValue{},
 	}
 	if out.Affinity == "" {
-		out.Affinity = string(host.AffinityHint)
+		out.Affinity = string(driver.AffinityHint)
 	}
 	if out.Availability == "" {
-		out.Availability = string(host.AvailabilityStrict)
+		out.Availability = string(driver.AvailabilityStrict)
 	}
 	if u := d.Use; u != nil {
 		out.Use = &SessionUse{UsedAt: u.UsedAt, Running: u.Running, Waiting: u.Waiting}
@@ -105,16 +106,16 @@ func (h embedded) Session(ctx context.Context, id string) (SessionDetails, error
 }
 
 func sessionDetailsFromWire(w *snakepitv1.GetSessionResponse) host.SessionDetails {
-	d := host.SessionDetails{SessionStatus: sessionFromWire(w.GetStatus()), State: map[string]host.StateValue{}}
+	d := host.SessionDetails{SessionStatus: sessionFromWire(w.GetStatus()), State: map[string]driver.StateValue{}}
 	d.TTL = micros(w.GetTtlUs())
-	d.Affinity = host.Affinity(w.GetAffinity())
+	d.Affinity = driver.Affinity(w.GetAffinity())
 	d.Concurrent = w.GetConcurrent()
-	d.Availability = host.Availability(w.GetAvailability())
+	d.Availability = driver.Availability(w.GetAvailability())
 	if u := w.GetUse(); u != nil {
-		d.Use = &host.SessionUse{UsedAt: date(u.GetUsedAt()), ExpiresAt: date(u.GetExpiresAt()), Running: int(u.GetRunning()), Waiting: int(u.GetWaiting())}
+		d.Use = &driver.SessionUse{UsedAt: date(u.GetUsedAt()), ExpiresAt: date(u.GetExpiresAt()), Running: int(u.GetRunning()), Waiting: int(u.GetWaiting())}
 	}
 	for _, v := range w.GetState() {
-		d.State[v.GetKey()] = host.StateValue{Bytes: v.GetValue(), Version: v.GetVersion()}
+		d.State[v.GetKey()] = driver.StateValue{Bytes: v.GetValue(), Version: v.GetVersion()}
 	}
 	return d
 }

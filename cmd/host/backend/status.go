@@ -7,6 +7,8 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/internal/deploying"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/stats"
 )
 
 // Status is how a host is, as `status` shows it.
@@ -76,11 +78,11 @@ type Times struct {
 	P99   float64 `json:"p99" doc:"seconds; 99 % took at most this"`
 	Max   float64 `json:"max" doc:"in seconds"`
 
-	Histogram host.Histogram `json:"-"`
+	Histogram stats.Histogram `json:"-"`
 }
 
 // NewTimes sums a histogram up.
-func NewTimes(h host.Histogram) Times {
+func NewTimes(h stats.Histogram) Times {
 	return Times{
 		Count: h.Count(), Mean: Seconds(h.Mean()), P50: Seconds(h.Quantile(0.5)), P90: Seconds(h.Quantile(0.9)),
 		P99: Seconds(h.Quantile(0.99)), Max: Seconds(h.Max), Histogram: h,
@@ -171,7 +173,7 @@ func (b BreakerStatus) Text(now time.Time) string {
 	return b.State
 }
 
-func poolOf(p host.PoolStatus) PoolStatus {
+func poolOf(p pool.Status) PoolStatus {
 	out := PoolStatus{
 		Name: p.Name, Adapter: p.Adapter, Size: p.Size, MinSize: p.MinSize, MaxSize: p.MaxSize,
 		Ready: p.Ready, Starting: p.Starting, Spare: p.Spare, Draining: p.Draining, Busy: p.Busy, Slots: p.Slots, Queued: p.Queued,
@@ -188,7 +190,7 @@ func poolOf(p host.PoolStatus) PoolStatus {
 	return out
 }
 
-func workerOf(w host.WorkerStatus) WorkerStatus {
+func workerOf(w pool.WorkerStatus) WorkerStatus {
 	return WorkerStatus{
 		ID: string(w.ID), Pool: w.Pool, Node: w.Node, PID: w.Process.PID, State: string(w.State), Slots: w.Slots, Busy: w.Busy,
 		Calls: w.Calls, Errors: w.Errors, LastError: string(w.LastError), RunTime: Seconds(w.RunTime), SessionCount: w.Sessions,

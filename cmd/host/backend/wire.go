@@ -7,6 +7,10 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/internal/deploying"
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/breaker"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/stats"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -29,39 +33,39 @@ func poolStatusFromWire(p *snakepitv1.PoolStatus) PoolStatus {
 	return out
 }
 
-func poolFromWire(p *snakepitv1.PoolStatus) host.PoolStatus {
+func poolFromWire(p *snakepitv1.PoolStatus) pool.Status {
 	b := p.GetBreaker()
-	out := host.PoolStatus{
+	out := pool.Status{
 		Name: p.GetName(), Adapter: p.GetAdapter(), Size: int(p.GetSize()), MinSize: int(p.GetMinSize()), MaxSize: int(p.GetMaxSize()),
 		Ready: int(p.GetReady()), Starting: int(p.GetStarting()), Draining: int(p.GetDraining()), Spare: int(p.GetSpare()),
 		Busy: int(p.GetBusy()), Slots: int(p.GetSlots()), Queued: int(p.GetQueued()),
 		Received: p.GetReceived(), Open: p.GetOpen(), Calls: p.GetCalls(), OK: p.GetOk(), Errors: byKey[errdefs.Reason](p.GetErrors()),
 		Rejected: p.GetRejected(), Retried: p.GetRetried(), QueueTime: histogramFromWire(p.GetQueueTime()), RunTime: histogramFromWire(p.GetRunTime()),
-		BytesIn: p.GetBytesIn(), BytesOut: p.GetBytesOut(), Replaced: p.GetReplaced(), Recycled: byKey[host.RecycleCause](p.GetRecycled()),
-		Breaker:        host.BreakerStatus{State: host.BreakerState(b.GetState()), Failures: int(b.GetFailures()), RetryAt: date(b.GetRetryAt())},
+		BytesIn: p.GetBytesIn(), BytesOut: p.GetBytesOut(), Replaced: p.GetReplaced(), Recycled: byKey[pool.RecycleCause](p.GetRecycled()),
+		Breaker:        breaker.Status{State: breaker.State(b.GetState()), Failures: int(b.GetFailures()), RetryAt: date(b.GetRetryAt())},
 		LastStartError: p.GetLastStartError(), Sandbox: p.GetSandbox(),
 	}
 	for _, e := range p.GetEvents() {
-		out.Events = append(out.Events, host.Event{
-			Kind: host.EventKind(e.GetKind()), At: date(e.GetAt()), Pool: p.GetName(), Worker: host.WorkerID(e.GetWorker()),
+		out.Events = append(out.Events, pool.Event{
+			Kind: pool.EventKind(e.GetKind()), At: date(e.GetAt()), Pool: p.GetName(), Worker: driver.WorkerID(e.GetWorker()),
 			Reason: errdefs.Reason(e.GetReason()), Detail: e.GetDetail(),
 		})
 	}
 	return out
 }
 
-func histogramFromWire(h *snakepitv1.Histogram) host.Histogram {
-	out := host.Histogram{Sum: micros(h.GetSumUs()), Max: micros(h.GetMaxUs())}
+func histogramFromWire(h *snakepitv1.Histogram) stats.Histogram {
+	out := stats.Histogram{Sum: micros(h.GetSumUs()), Max: micros(h.GetMaxUs())}
 	for _, b := range h.GetBuckets() {
-		out.Buckets = append(out.Buckets, host.Bucket{From: micros(b.GetFromUs()), Below: micros(b.GetBelowUs()), Count: b.GetCount()})
+		out.Buckets = append(out.Buckets, stats.Bucket{From: micros(b.GetFromUs()), Below: micros(b.GetBelowUs()), Count: b.GetCount()})
 	}
 	return out
 }
 
-func workerFromWire(w *snakepitv1.WorkerStatus) host.WorkerStatus {
-	return host.WorkerStatus{
-		ID: host.WorkerID(w.GetId()), Pool: w.GetPool(), Node: w.GetNode(), Process: host.Process{PID: int(w.GetPid())},
-		State: host.WorkerState(w.GetState()), Slots: int(w.GetSlots()), Busy: int(w.GetBusy()), Calls: w.GetCalls(),
+func workerFromWire(w *snakepitv1.WorkerStatus) pool.WorkerStatus {
+	return pool.WorkerStatus{
+		ID: driver.WorkerID(w.GetId()), Pool: w.GetPool(), Node: w.GetNode(), Process: driver.Process{PID: int(w.GetPid())},
+		State: pool.WorkerState(w.GetState()), Slots: int(w.GetSlots()), Busy: int(w.GetBusy()), Calls: w.GetCalls(),
 		Errors: w.GetErrors(), LastError: errdefs.Reason(w.GetLastError()), RunTime: micros(w.GetRunTimeUs()),
 		Sessions: int(w.GetSessionCount()), RSS: w.GetRssBytes(), Devices: w.GetDevices(), Runtime: w.GetRuntime(), SDK: w.GetSdk(), Executable: w.GetExecutable(), StartedAt: date(w.GetStartedAt()),
 		NotForked: w.GetNotForked(), Sandbox: w.GetSandbox(),
@@ -70,8 +74,8 @@ func workerFromWire(w *snakepitv1.WorkerStatus) host.WorkerStatus {
 
 func sessionFromWire(s *snakepitv1.SessionStatus) host.SessionStatus {
 	return host.SessionStatus{
-		Session: host.Session{
-			ID: host.SessionID(s.GetId()), Pool: s.GetPool(), Home: host.WorkerID(s.GetWorker()), Epoch: s.GetEpoch(), OpenedAt: date(s.GetOpenedAt()),
+		Session: driver.Session{
+			ID: driver.SessionID(s.GetId()), Pool: s.GetPool(), Home: driver.WorkerID(s.GetWorker()), Epoch: s.GetEpoch(), OpenedAt: date(s.GetOpenedAt()),
 		},
 		Node: s.GetNode(), ExpiresAt: date(s.GetExpiresAt()), Away: s.GetAway(), Memory: sessionMemoryFromWire(s.GetMemory()),
 	}

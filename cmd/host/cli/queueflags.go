@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 )
 
 // addQueueFlags adds the flags that say when and where a call runs.
@@ -23,7 +23,7 @@ func (p *program) addQueueFlags(cmd *cobra.Command, f *callFlags) {
 }
 
 // priority is a flag that takes a call's class by its name.
-type priority host.Priority
+type priority driver.Priority
 
 var (
 	_ pflag.Value = (*priority)(nil)
@@ -35,7 +35,7 @@ var (
 func priorities() []string { return []string{"low", "normal", "high"} }
 
 func affinities() []string {
-	return []string{string(host.AffinityHint), string(host.AffinityHome), string(host.AffinityStrictQueue), string(host.AffinityStrictFailFast)}
+	return []string{string(driver.AffinityHint), string(driver.AffinityHome), string(driver.AffinityStrictQueue), string(driver.AffinityStrictFailFast)}
 }
 
 func (p *priority) Type() string { return "priority" }
@@ -44,7 +44,7 @@ func (p *priority) String() string {
 	if *p == 0 {
 		return ""
 	}
-	return priorities()[*p-priority(host.PriorityLow)]
+	return priorities()[*p-priority(driver.PriorityLow)]
 }
 
 func (p *priority) Set(text string) error {
@@ -52,12 +52,12 @@ func (p *priority) Set(text string) error {
 	if n < 0 {
 		return wantOneOf(text, priorities())
 	}
-	*p = priority(n) + priority(host.PriorityLow)
+	*p = priority(n) + priority(driver.PriorityLow)
 	return nil
 }
 
 // affinity is a flag that takes an affinity by its name.
-type affinity host.Affinity
+type affinity driver.Affinity
 
 func (a *affinity) Type() string   { return "affinity" }
 func (a *affinity) String() string { return string(*a) }
@@ -71,10 +71,10 @@ func (a *affinity) Set(text string) error {
 }
 
 // availability is a flag that takes an availability by its name.
-type availability host.Availability
+type availability driver.Availability
 
 func availabilities() []string {
-	return []string{string(host.AvailabilityStrict), string(host.AvailabilityLocal)}
+	return []string{string(driver.AvailabilityStrict), string(driver.AvailabilityLocal)}
 }
 
 func (a *availability) Type() string   { return "availability" }

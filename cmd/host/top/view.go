@@ -10,7 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/stats"
 )
 
 // sample is what one look at the host has shown.
@@ -61,7 +61,7 @@ func (v *view) add(s sample) {
 		return
 	}
 	var all poolRates
-	var run host.Histogram
+	var run stats.Histogram
 	var queued, memory float64
 	for _, p := range s.status.Pools {
 		r := v.rates(p)
@@ -88,9 +88,9 @@ func withValue(values []float64, value float64) []float64 {
 func tail(list []float64, n int) []float64 { return list[max(len(list)-n, 0):] }
 
 // merge puts two histograms together.
-func merge(a, b host.Histogram) host.Histogram {
-	out := host.Histogram{Sum: a.Sum + b.Sum, Max: max(a.Max, b.Max), Buckets: slices.Concat(a.Buckets, b.Buckets)}
-	slices.SortFunc(out.Buckets, func(a, b host.Bucket) int { return int(a.From - b.From) })
+func merge(a, b stats.Histogram) stats.Histogram {
+	out := stats.Histogram{Sum: a.Sum + b.Sum, Max: max(a.Max, b.Max), Buckets: slices.Concat(a.Buckets, b.Buckets)}
+	slices.SortFunc(out.Buckets, func(a, b stats.Bucket) int { return int(a.From - b.From) })
 	return out
 }
 
@@ -113,7 +113,7 @@ func (v *view) press(key byte) bool {
 // poolRates is what became of a pool's calls between two samples.
 type poolRates struct {
 	calls, errors float64 // a second, of the calls that ended
-	queue, run    host.Histogram
+	queue, run    stats.Histogram
 }
 
 // elapsed is the time between the two samples; zero without a first.
@@ -255,7 +255,7 @@ func (v *view) known(text string) string {
 	return text
 }
 
-func quantileText(h host.Histogram, q float64) string {
+func quantileText(h stats.Histogram, q float64) string {
 	return output.SpanOf(h.Count(), h.Quantile(q).Seconds())
 }
 

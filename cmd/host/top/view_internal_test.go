@@ -14,7 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/backend/backendtest"
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/stats"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -29,8 +29,8 @@ func twoSamples() (before, now sample) {
 	p := &now.status.Pools[0]
 	p.OK += 15
 	p.Errors = map[string]uint64{"deadline": 6, "python_exception": 3, "queue_full": 1}
-	p.QueueTime, p.RunTime = backend.NewTimes(backendtest.Times(10)), backend.NewTimes(merge(backendtest.Times(11), host.Histogram{
-		Buckets: []host.Bucket{{From: 10 * time.Millisecond, Below: 11 * time.Millisecond, Count: 20}}, Sum: 200 * time.Millisecond,
+	p.QueueTime, p.RunTime = backend.NewTimes(backendtest.Times(10)), backend.NewTimes(merge(backendtest.Times(11), stats.Histogram{
+		Buckets: []stats.Bucket{{From: 10 * time.Millisecond, Below: 11 * time.Millisecond, Count: 20}}, Sum: 200 * time.Millisecond,
 	}))
 	now.workers[0].Calls += 30
 	return before, now

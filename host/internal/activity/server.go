@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/stacks"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -61,7 +62,7 @@ func (s *Server) Command(ctx context.Context, req *snakepitv1.ActivityCommandReq
 }
 
 func (s *Server) run(ctx context.Context, req *snakepitv1.ActivityCommandRequest) ([]*snakepitv1.Stack, error) {
-	engine, id := s.engine.Load(), host.WorkerID(req.GetWorker())
+	engine, id := s.engine.Load(), driver.WorkerID(req.GetWorker())
 	if engine == nil {
 		return nil, errStarting()
 	}
@@ -85,7 +86,7 @@ func errStarting() error { return errdefs.New(errdefs.HostUnreachable, "the node
 // allows is access.Principal.HasPool for the pools of a token that another node may have checked.
 func allows(pools []string, pool string) bool { return len(pools) == 0 || slices.Contains(pools, pool) }
 
-func poolOf(engine *host.Host, id host.WorkerID) string {
+func poolOf(engine *host.Host, id driver.WorkerID) string {
 	for _, w := range engine.Workers("") {
 		if w.ID == id {
 			return w.Pool

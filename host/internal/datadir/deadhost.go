@@ -59,10 +59,10 @@ func folderOfGuard(pid int) (dir string, isGuard bool) {
 
 // KeptIn reports whether a run folder's host is dead while its shim keeps its workers. The estate
 // lets another host adopt them.
-func KeptIn(dir string) (estate plugin.Estate, kept bool) {
+func KeptIn(dir string) (estate plugin.DeadHost, kept bool) {
 	held, state := claim(dir)
 	_ = held.release() // nothing was written
-	return plugin.Estate{Dir: dir, Instance: instanceOf(dir)}, state == Waiting
+	return plugin.DeadHost{Dir: dir, Instance: instanceOf(dir)}, state == Waiting
 }
 
 // SweepHost ends the processes of the dead host pid that no shim keeps, removes its run folders

@@ -57,8 +57,8 @@ func TestStoreTakesOnlyAWholeBundleUnderItsHash(t *testing.T) {
 // withDeadPeer is a registry whose other member is down.
 type withDeadPeer struct{ *cluster.Node }
 
-func (r withDeadPeer) Members() []cluster.Member {
-	return []cluster.Member{{ID: r.ID(), Name: "here", Status: fsm.StatusUp}, {ID: "dead", Name: "taker", Status: fsm.StatusDown}}
+func (r withDeadPeer) Members() []fsm.Member {
+	return []fsm.Member{{ID: r.ID(), Name: "here", Status: fsm.StatusUp}, {ID: "dead", Name: "taker", Status: fsm.StatusDown}}
 }
 
 // hungBuild never ends a preparation by itself.

@@ -7,7 +7,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/internal/bundle"
 	"github.com/snakepit-go/snakepit/internal/replicated"
@@ -27,7 +26,7 @@ const (
 type Registry interface {
 	ID() string
 	Records() replicated.RecordStore
-	Members() []cluster.Member
+	Members() []fsm.Member
 	Consistent(ctx context.Context) error
 	Dial(ctx context.Context, id string) (grpc.ClientConnInterface, error)
 }
@@ -61,9 +60,9 @@ func (r record) read() (s bundle.Rollout, version uint64, err error) {
 	return s, stored.Version, nil
 }
 
-func (r record) members() []cluster.Member {
+func (r record) members() []fsm.Member {
 	if r.alone != "" {
-		return []cluster.Member{{ID: r.ID(), Name: r.alone, Status: fsm.StatusUp}}
+		return []fsm.Member{{ID: r.ID(), Name: r.alone, Status: fsm.StatusUp}}
 	}
 	return r.Members()
 }

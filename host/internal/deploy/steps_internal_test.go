@@ -20,11 +20,11 @@ import (
 type withPeer struct {
 	*cluster.Node
 
-	peer cluster.Member
+	peer fsm.Member
 }
 
-func (r withPeer) Members() []cluster.Member {
-	return []cluster.Member{{ID: r.ID(), Name: "here", Status: fsm.StatusUp}, r.peer}
+func (r withPeer) Members() []fsm.Member {
+	return []fsm.Member{{ID: r.ID(), Name: "here", Status: fsm.StatusUp}, r.peer}
 }
 
 // badFirstVersion runs all versions but the first.
@@ -47,7 +47,7 @@ func (p badFirstVersion) Switch(ctx context.Context, r Release, _ func(string)) 
 }
 
 // lateNode has missed version 1, which its peer runs.
-func lateNode(t *testing.T, peer cluster.Member, build func(context.Context) error) *Reconciler {
+func lateNode(t *testing.T, peer fsm.Member, build func(context.Context) error) *Reconciler {
 	t.Helper()
 	node, err := cluster.Open(t.Context(), cluster.Config{Dir: t.TempDir()})
 	check(t, err)
@@ -69,7 +69,7 @@ func TestHungCatchUpHoldsUpNoRollout(t *testing.T) {
 	t.Parallel()
 	for _, atStart := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			r := lateNode(t, cluster.Member{ID: "peer", Status: fsm.StatusDown}, func(ctx context.Context) error {
+			r := lateNode(t, fsm.Member{ID: "peer", Status: fsm.StatusDown}, func(ctx context.Context) error {
 				<-ctx.Done()
 				return ctx.Err()
 			})
@@ -94,7 +94,7 @@ func TestHungCatchUpHoldsUpNoRollout(t *testing.T) {
 
 func TestNodeThatCannotCatchUpStopsAnsweringWithOtherCode(t *testing.T) {
 	t.Parallel()
-	for _, peer := range []cluster.Member{{ID: "live", Status: fsm.StatusUp}, {ID: "dead", Status: fsm.StatusDown}} {
+	for _, peer := range []fsm.Member{{ID: "live", Status: fsm.StatusUp}, {ID: "dead", Status: fsm.StatusDown}} {
 		synctest.Test(t, func(t *testing.T) {
 			failure := errors.New("no such package")
 			r := lateNode(t, peer, func(context.Context) error { return failure })
@@ -125,7 +125,7 @@ func TestNodeThatHasMissedADeployForwardsWhileItBuilds(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var r *Reconciler
 			forwards := false
-			r = lateNode(t, cluster.Member{ID: "peer", Status: fsm.StatusUp}, func(context.Context) error {
+			r = lateNode(t, fsm.Member{ID: "peer", Status: fsm.StatusUp}, func(context.Context) error {
 				forwards = r.runs.IsWithheld()
 				return nil
 			})

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -108,11 +109,11 @@ func (n *Node) makeRoom(ctx context.Context, registry *cluster.Node, p *profile)
 // formerSelf finds the member that a new node may have been: the one with its name and address, or else
 // the only one with its name. A member that never had a name is named after its address. An address alone
 // says nothing, since a new pod may get that of a pod that is restarting.
-func formerSelf(rows []cluster.Member, p *profile) *cluster.Member {
-	namesakes := slices.DeleteFunc(rows, func(m cluster.Member) bool {
-		return m.Status == cluster.StatusLeft || (m.Name != p.GetName() && m.Name != p.GetAddress())
+func formerSelf(rows []fsm.Member, p *profile) *fsm.Member {
+	namesakes := slices.DeleteFunc(rows, func(m fsm.Member) bool {
+		return m.Status == fsm.StatusLeft || (m.Name != p.GetName() && m.Name != p.GetAddress())
 	})
-	if slices.ContainsFunc(namesakes, func(m cluster.Member) bool { return m.ID == p.GetId() }) {
+	if slices.ContainsFunc(namesakes, func(m fsm.Member) bool { return m.ID == p.GetId() }) {
 		return nil // it has joined, and ended before it wrote that down
 	}
 	for _, m := range namesakes {
@@ -124,9 +125,9 @@ func formerSelf(rows []cluster.Member, p *profile) *cluster.Member {
 }
 
 // checkAddress refuses a new node at another member's address.
-func checkAddress(rows []cluster.Member, p *profile) error {
+func checkAddress(rows []fsm.Member, p *profile) error {
 	for _, m := range rows {
-		if m.Address == p.GetAddress() && m.ID != p.GetId() && m.Status != cluster.StatusLeft {
+		if m.Address == p.GetAddress() && m.ID != p.GetId() && m.Status != fsm.StatusLeft {
 			e := errdefs.New(errdefs.Exists, "the address %s is that of the member %s", m.Address, m.Name)
 			e.Hint = "this node joins once that member runs elsewhere, or after `snakepit cluster remove " + m.Name + "`"
 			return e
@@ -137,7 +138,7 @@ func checkAddress(rows []cluster.Member, p *profile) error {
 
 // checkNamesake refuses a new node while a member with its name has a lease. Nodes on one machine may
 // share the machine's name, if the member answers and so is no former self.
-func checkNamesake(ctx context.Context, registry *cluster.Node, m *cluster.Member, p *profile) error {
+func checkNamesake(ctx context.Context, registry *cluster.Node, m *fsm.Member, p *profile) error {
 	if m.ID != registry.ID() && !answers(ctx, registry, m.ID) {
 		return errdefs.New(errdefs.Exists, "the member %s at %s doesn't answer, and is replaced when its lease has ended", m.Name, m.Address)
 	}
@@ -170,7 +171,7 @@ func forgetLeft(ctx context.Context, registry *cluster.Node, name string) error 
 	for _, m := range rows {
 		hasProcesses := slices.ContainsFunc(processes, func(p driver.ProcessRecord) bool { return p.Owner.Node == m.ID })
 		needless := len(rows) >= crowded || (m.Name == name && !hasProcesses)
-		if m.Status != cluster.StatusLeft || !needless {
+		if m.Status != fsm.StatusLeft || !needless {
 			continue
 		}
 		if err := registry.Forget(ctx, m.ID); err != nil {

@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 )
 
 func newNodes(count int) (all []*profile) {
@@ -80,8 +80,8 @@ func TestNodeSaysWhyItFoundsNoCluster(t *testing.T) {
 
 func TestNewNodeReplacesOnlyItsFormerSelf(t *testing.T) {
 	t.Parallel()
-	rows := []cluster.Member{
-		{ID: "left", Name: "n1", Address: "a1", Status: cluster.StatusLeft},
+	rows := []fsm.Member{
+		{ID: "left", Name: "n1", Address: "a1", Status: fsm.StatusLeft},
 		{ID: "named", Name: "n1", Address: "a1"},
 		{ID: "unnamed", Name: "a2", Address: "a2"},
 		{ID: "twin-3", Name: "laptop", Address: "a3"},

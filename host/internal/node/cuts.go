@@ -145,7 +145,7 @@ func (c *cuts) findRelay(ctx context.Context, id, last string) string {
 	seen := c.view.View()
 	candidates := []string{last, seen.Leader}
 	for _, n := range seen.Nodes {
-		if n.Status == string(cluster.StatusUp) {
+		if n.Status == string(fsm.StatusUp) {
 			candidates = append(candidates, n.ID)
 		}
 	}
@@ -171,7 +171,7 @@ func (c *cuts) askLeader(ctx context.Context, id string) (n members.Node, renews
 	ctx, cancel := context.WithTimeout(ctx, c.scaled(leaderWait))
 	defer cancel()
 	seen := c.view.View()
-	if own, _ := seen.Node(id); own.Status != string(cluster.StatusUp) && own.Status != string(cluster.StatusDraining) {
+	if own, _ := seen.Node(id); own.Status != string(fsm.StatusUp) && own.Status != string(fsm.StatusDraining) {
 		return n, false
 	}
 	if seen.Leader != seen.Self {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/internal/abilities"
@@ -42,7 +43,7 @@ func (a admin) DrainNode(ctx context.Context, id string) error {
 		return errdefs.New(errdefs.InvalidArguments, "node %q is no member of the cluster", names.Cut(id))
 	case replicated.HasDrain(registry.Records(), id):
 		return nil
-	case a.n.undrainedBeside(id, (*cluster.Member).Serves) < checkpoint.MinCopies:
+	case a.n.undrainedBeside(id, (*fsm.Member).Serves) < checkpoint.MinCopies:
 		e := errdefs.New(errdefs.Conflict, "node %q isn't drained, since fewer than two other nodes could take its sessions and copies", id)
 		e.Hint = "add a node, bring one back, or undo another drain"
 		return e
@@ -92,7 +93,7 @@ func (n *Node) keepEmpty(ctx context.Context) {
 		if !n.Quorum() { // The record may be outdated.
 			continue
 		}
-		isMember := func(m *cluster.Member) bool { return m.Status != cluster.StatusLeft }
+		isMember := func(m *fsm.Member) bool { return m.Status != fsm.StatusLeft }
 		if n.undrainedBeside(n.registry().ID(), isMember) == 0 { // as after `cluster recover`
 			err := admin{n}.UndoDrain(ctx, n.registry().ID())
 			n.cfg.Logger.Error("this node's drain is undone, since no other member is left to serve sessions", "error", err)
@@ -108,7 +109,7 @@ func (n *Node) keepEmpty(ctx context.Context) {
 }
 
 // undrainedBeside counts the nodes other than id that fit, and have no drain.
-func (n *Node) undrainedBeside(id string, fits func(*cluster.Member) bool) (count int) {
+func (n *Node) undrainedBeside(id string, fits func(*fsm.Member) bool) (count int) {
 	for _, m := range n.registry().Members() {
 		if m.ID != id && fits(&m) && !replicated.HasDrain(n.registry().Records(), m.ID) {
 			count++
@@ -130,7 +131,7 @@ func (n *Node) passLeadership(ctx context.Context) {
 func nextLeader(o cluster.Overview, renewals map[string]time.Duration, lately time.Duration) string {
 	for _, m := range o.Members {
 		age, hasRenewed := renewals[m.ID]
-		if o.Leader == o.ID && m.ID != o.ID && m.Voter && m.Status == cluster.StatusUp && hasRenewed && age < lately {
+		if o.Leader == o.ID && m.ID != o.ID && m.Voter && m.Status == fsm.StatusUp && hasRenewed && age < lately {
 			return m.ID
 		}
 	}

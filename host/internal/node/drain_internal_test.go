@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -15,9 +16,9 @@ func TestDrainedLeaderHandsOverOnlyToAVoterThatIsAlive(t *testing.T) {
 	t.Parallel()
 	o := cluster.Overview{ID: "self", Leader: "self"}
 	for _, id := range []string{"drained", "self", "former leader", "silent", "alive"} {
-		o.Members = append(o.Members, cluster.MemberOverview{Member: cluster.Member{ID: id, Status: cluster.StatusUp}, Voter: true})
+		o.Members = append(o.Members, cluster.MemberOverview{Member: fsm.Member{ID: id, Status: fsm.StatusUp}, Voter: true})
 	}
-	o.Members[0].Status = cluster.StatusDraining
+	o.Members[0].Status = fsm.StatusDraining
 	renewals := map[string]time.Duration{"drained": 0, "self": 0, "silent": time.Second, "alive": 0}
 	if got := nextLeader(o, renewals, renewedLately); got != "alive" {
 		t.Errorf("it chooses %q", got)

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/takeover"
 	"github.com/snakepit-go/snakepit/host/rpc"
 )
@@ -15,7 +16,7 @@ func (n *Node) ConfigureEngine(cfg *host.Config) {
 	n.cuts = newCuts(view{n}, n.cfg.Knobs.Timing, n.cfg.Logger)
 	cfg.Peers = rpc.NewPeers(n.cuts.dial)
 	cfg.Adopt = n.newReaper().Adopt
-	cfg.Retires = func(w host.WorkerID) bool { return n.survivors.Retires(w) }
+	cfg.Retires = func(w driver.WorkerID) bool { return n.survivors.Retires(w) }
 }
 
 // Bind gives the node its engine, which must not run yet. Bind ends the workers of the last start

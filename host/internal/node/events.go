@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/members"
 )
 
@@ -26,7 +26,7 @@ type eventHistory struct {
 
 // add is called by the registry. It logs failures and their end at a level that is on by
 // default, and the rest at info: that includes the events of a node that was stopped in order.
-func (h *eventHistory) add(events []cluster.Event) {
+func (h *eventHistory) add(events []fsm.Event) {
 	now := time.Now()
 	for _, e := range events {
 		one := members.Event{

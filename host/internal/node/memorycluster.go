@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
@@ -55,10 +56,10 @@ func (c memoryCluster) Members() []memorystore.Member {
 	var all []memorystore.Member
 	voters, records := c.registry.Voters(), c.registry.Records()
 	for _, m := range c.registry.Members() {
-		if m.Status != cluster.StatusLeft {
+		if m.Status != fsm.StatusLeft {
 			all = append(all, memorystore.Member{
 				ID: m.ID, Name: m.Name, Machine: m.Machine.Machine, Incarnation: m.Incarnation,
-				State: stateOf(m), IsPausing: m.Status == cluster.StatusPausing, IsVoter: slices.Contains(voters, m.ID),
+				State: stateOf(m), IsPausing: m.Status == fsm.StatusPausing, IsVoter: slices.Contains(voters, m.ID),
 				Zone: replicated.ZoneOf(records, m.ID), HasDrain: replicated.HasDrain(records, m.ID),
 			})
 		}
@@ -66,9 +67,9 @@ func (c memoryCluster) Members() []memorystore.Member {
 	return all
 }
 
-func stateOf(m cluster.Member) memorystore.State {
+func stateOf(m fsm.Member) memorystore.State {
 	switch {
-	case m.Status == cluster.StatusUp:
+	case m.Status == fsm.StatusUp:
 		return memorystore.Up
 	case m.Serves():
 		return memorystore.Stopping

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
@@ -87,7 +88,7 @@ func (n *Node) votersCanSpareOne(ctx context.Context) bool {
 	defer cancel()
 	var asking sync.WaitGroup
 	for _, m := range others {
-		if m.Status != cluster.StatusUp || replicated.HasDrain(registry.Records(), m.ID) {
+		if m.Status != fsm.StatusUp || replicated.HasDrain(registry.Records(), m.ID) {
 			continue
 		}
 		asking.Go(func() {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
@@ -55,5 +55,5 @@ func (n *Node) pruneRecords(ctx context.Context, table string) error {
 }
 
 func (n *Node) hasMember(id string) bool {
-	return slices.ContainsFunc(n.registry().Members(), func(m cluster.Member) bool { return m.ID == id && m.Status != cluster.StatusLeft })
+	return slices.ContainsFunc(n.registry().Members(), func(m fsm.Member) bool { return m.ID == id && m.Status != fsm.StatusLeft })
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/plugin"
@@ -28,7 +28,7 @@ const (
 type nodeRegistry interface {
 	ID() string
 	Self() (self driver.Owner, holds bool)
-	Members() []cluster.Member
+	Members() []fsm.Member
 }
 
 // adoptionRegistry also knows the processes of the nodes, and their moved sessions.
@@ -36,12 +36,12 @@ type adoptionRegistry interface {
 	nodeRegistry
 	Unverified(on driver.MachineID) []driver.ProcessRecord
 	Processes(ctx context.Context) ([]driver.ProcessRecord, error)
-	Moved(from driver.Owner) []cluster.MovedSession
+	Moved(from driver.Owner) []fsm.MovedSession
 }
 
 // workerAdopter takes over workers that a dead host's shim keeps.
 type workerAdopter interface {
-	Adopt(ctx context.Context, e plugin.Estate, keep func(driver.WorkerID) bool) ([]driver.Survivor, error)
+	Adopt(ctx context.Context, e plugin.DeadHost, keep func(driver.WorkerID) bool) ([]driver.Survivor, error)
 }
 
 var (
@@ -77,7 +77,7 @@ func (r *Reaper) Adopt(ctx context.Context, from driver.Owner) []driver.Survivor
 		return nil
 	}
 	// If all sessions are here, a worker without sessions runs no call that mustn't go on.
-	hasAll := !slices.ContainsFunc(r.Registry.Moved(from), func(s cluster.MovedSession) bool { return s.Owner.Node != r.Registry.ID() })
+	hasAll := !slices.ContainsFunc(r.Registry.Moved(from), func(s fsm.MovedSession) bool { return s.Owner.Node != r.Registry.ID() })
 	all, err := r.Launcher.Adopt(ctx, left, func(w driver.WorkerID) bool { return hasAll || ours[w] })
 	if err != nil {
 		log.Warn("the workers of a dead node can't be taken over", "error", err)
@@ -96,10 +96,10 @@ func (r *Reaper) Adopt(ctx context.Context, from driver.Owner) []driver.Survivor
 
 // keptFolder finds the run folder whose shim still keeps the workers of a lost owner.
 // The error says why there is none.
-func (r *Reaper) keptFolder(from driver.Owner) (plugin.Estate, error) {
+func (r *Reaper) keptFolder(from driver.Owner) (plugin.DeadHost, error) {
 	row, err := r.deadMember(from)
 	if err != nil {
-		return plugin.Estate{}, err
+		return plugin.DeadHost{}, err
 	}
 	workers := r.workersOf(from)
 	if estate, kept := keptBelow(r.Bases, row.Process.PID, workers); kept {
@@ -109,7 +109,7 @@ func (r *Reaper) keptFolder(from driver.Owner) (plugin.Estate, error) {
 	if estate, kept := keptBelow(datadir.BasesOf(workers), row.Process.PID, workers); kept {
 		return estate, nil
 	}
-	return plugin.Estate{}, errNotKept
+	return plugin.DeadHost{}, errNotKept
 }
 
 // workersOf returns the processes on this machine that are registered as an owner's workers.
@@ -125,7 +125,7 @@ func (r *Reaper) workersOf(owner driver.Owner) []proc.ID {
 
 // keptBelow finds a run folder of the dead host pid whose shim keeps one of the workers.
 // The run folder's lock alone doesn't prove whose it is: it has only a pid.
-func keptBelow(bases []string, pid int, workers []proc.ID) (plugin.Estate, bool) {
+func keptBelow(bases []string, pid int, workers []proc.ID) (plugin.DeadHost, bool) {
 	isWorker := func(o plugin.Orphan) bool { return slices.Contains(workers, proc.ID{PID: o.PID, Start: o.Start}) }
 	for _, base := range bases {
 		for _, dir := range datadir.FoldersOf(base, pid) {
@@ -134,12 +134,12 @@ func keptBelow(bases []string, pid int, workers []proc.ID) (plugin.Estate, bool)
 			}
 		}
 	}
-	return plugin.Estate{}, false
+	return plugin.DeadHost{}, false
 }
 
 // deadMember finds the member that an owner was, if it ran on this machine and its
 // process is gone.
-func (r *Reaper) deadMember(from driver.Owner) (cluster.Member, error) {
+func (r *Reaper) deadMember(from driver.Owner) (fsm.Member, error) {
 	for _, m := range r.Registry.Members() {
 		if m.ID != from.Node {
 			continue
@@ -151,14 +151,14 @@ func (r *Reaper) deadMember(from driver.Owner) (cluster.Member, error) {
 			return m, errOtherMachine
 		case m.Incarnation != from.Incarnation:
 			return m, errStartedAgain
-		case m.Status != cluster.StatusDown && m.Status != cluster.StatusLeft:
+		case m.Status != fsm.StatusDown && m.Status != fsm.StatusLeft:
 			return m, fmt.Errorf("it is %s", m.Status)
 		case !proc.Gone(identityOf(m.Process)):
 			return m, fmt.Errorf("its process %d lives", m.Process.PID)
 		}
 		return m, nil
 	}
-	return cluster.Member{}, errors.New("the registry doesn't know it")
+	return fsm.Member{}, errors.New("the registry doesn't know it")
 }
 
 // awaitMoves returns once a lost owner owns no session, or after movesWait: a session

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/plugin"
@@ -80,14 +80,14 @@ func (r *Reaper) reap(ctx context.Context) {
 
 // isDead reports whether another node was on this machine and its process is gone. A
 // node that is about to restart, or runs elsewhere by now, isn't dead.
-func (r *Reaper) isDead(m cluster.Member) bool {
-	return m.ID != r.Registry.ID() && (m.Status == cluster.StatusDown || m.Status == cluster.StatusLeft) &&
+func (r *Reaper) isDead(m fsm.Member) bool {
+	return m.ID != r.Registry.ID() && (m.Status == fsm.StatusDown || m.Status == fsm.StatusLeft) &&
 		m.Machine.Same(r.Machine) && proc.Gone(identityOf(m.Process))
 }
 
 // sweep ends the processes of a dead node that no shim keeps, and removes its run
 // folder. The next start of any host on this machine would do the same.
-func (r *Reaper) sweep(m cluster.Member) {
+func (r *Reaper) sweep(m fsm.Member) {
 	for _, base := range r.Bases {
 		r.logOrphans(m.ID, datadir.SweepHost(base, m.Process.PID))
 	}

@@ -19,9 +19,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sys/unix"
 
-	"github.com/snakepit-go/snakepit/cluster"
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/discover"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/plugin/shim"
@@ -44,24 +44,24 @@ func runFolders(base string) []string {
 
 // fakeRegistry is what a registry tells of the nodes on a machine.
 type fakeRegistry struct {
-	members []cluster.Member
-	moved   []cluster.MovedSession
+	members []fsm.Member
+	moved   []fsm.MovedSession
 	looks   int // at what was moved; then the first one moves
 
 	mu         sync.Mutex // guards the fields below
-	unverified []host.ProcessRecord
-	released   []host.WorkerID
+	unverified []driver.ProcessRecord
+	released   []driver.WorkerID
 }
 
 func (r *fakeRegistry) ID() string { return "me" }
 
-func (r *fakeRegistry) Self() (host.Owner, bool) {
-	return host.Owner{Node: "me", Incarnation: 9}, true
+func (r *fakeRegistry) Self() (driver.Owner, bool) {
+	return driver.Owner{Node: "me", Incarnation: 9}, true
 }
 
-func (r *fakeRegistry) Members() []cluster.Member { return r.members }
+func (r *fakeRegistry) Members() []fsm.Member { return r.members }
 
-func (r *fakeRegistry) Unverified(on host.MachineID) (all []host.ProcessRecord) {
+func (r *fakeRegistry) Unverified(on driver.MachineID) (all []driver.ProcessRecord) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range r.unverified {
@@ -72,13 +72,13 @@ func (r *fakeRegistry) Unverified(on host.MachineID) (all []host.ProcessRecord) 
 	return all
 }
 
-func (r *fakeRegistry) Processes(context.Context) ([]host.ProcessRecord, error) {
+func (r *fakeRegistry) Processes(context.Context) ([]driver.ProcessRecord, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.unverified), nil
 }
 
-func (r *fakeRegistry) Moved(host.Owner) []cluster.MovedSession {
+func (r *fakeRegistry) Moved(driver.Owner) []fsm.MovedSession {
 	r.looks--
 	if r.looks == 0 {
 		r.moved[0].Owner, _ = r.Self()
@@ -86,14 +86,14 @@ func (r *fakeRegistry) Moved(host.Owner) []cluster.MovedSession {
 	return r.moved
 }
 
-func (r *fakeRegistry) ReleaseProcess(_ context.Context, worker host.WorkerID) error {
+func (r *fakeRegistry) ReleaseProcess(_ context.Context, worker driver.WorkerID) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if worker == "refused" {
 		return errors.New("no majority")
 	}
 	r.released = append(r.released, worker)
-	r.unverified = slices.DeleteFunc(r.unverified, func(p host.ProcessRecord) bool { return p.Worker == worker })
+	r.unverified = slices.DeleteFunc(r.unverified, func(p driver.ProcessRecord) bool { return p.Worker == worker })
 	return nil
 }
 
@@ -102,7 +102,7 @@ type machineFixture struct {
 	*Reaper
 
 	registry *fakeRegistry
-	dead     cluster.Member
+	dead     fsm.Member
 	run      string // the dead one's folder
 	instance string
 }
@@ -114,12 +114,12 @@ func newMachineFixture(t *testing.T) *machineFixture {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(base) })
-	here := host.MachineID{Machine: "here", Boot: proc.BootID(), PIDNamespace: proc.PIDNamespace()}
+	here := driver.MachineID{Machine: "here", Boot: proc.BootID(), PIDNamespace: proc.PIDNamespace()}
 	s := &machineFixture{
 		registry: &fakeRegistry{}, instance: plugin.NewInstance(), run: filepath.Join(base, "0000dead"),
-		dead: cluster.Member{ID: "dead", Incarnation: 4, Status: cluster.StatusDown, Machine: here, Process: goneProcess(t)},
+		dead: fsm.Member{ID: "dead", Incarnation: 4, Status: fsm.StatusDown, Machine: here, Process: goneProcess(t)},
 	}
-	s.registry.members = []cluster.Member{s.dead, {ID: "me", Incarnation: 9, Status: cluster.StatusUp, Machine: here}}
+	s.registry.members = []fsm.Member{s.dead, {ID: "me", Incarnation: 9, Status: fsm.StatusUp, Machine: here}}
 	s.Reaper = &Reaper{Registry: s.registry, Machine: here, Bases: []string{base}, Log: hclog.NewNullLogger()}
 	s.folder(t, s.run, s.dead.Process.PID, s.instance)
 	return s
@@ -139,17 +139,17 @@ func (s *machineFixture) folder(t *testing.T, dir string, pid int, instance stri
 }
 
 // change changes what the registry has of the dead node.
-func (s *machineFixture) change(f func(m *cluster.Member)) { f(&s.registry.members[0]) }
+func (s *machineFixture) change(f func(m *fsm.Member)) { f(&s.registry.members[0]) }
 
 // record has the registry know a process as a worker of the dead node.
-func (s *machineFixture) record(worker host.WorkerID, p host.Process) {
-	s.registry.unverified = append(s.registry.unverified, host.ProcessRecord{
-		Worker: worker, Process: p, Machine: s.Machine, Owner: host.Owner{Node: "dead", Incarnation: 4}, Unverified: true,
+func (s *machineFixture) record(worker driver.WorkerID, p driver.Process) {
+	s.registry.unverified = append(s.registry.unverified, driver.ProcessRecord{
+		Worker: worker, Process: p, Machine: s.Machine, Owner: driver.Owner{Node: "dead", Incarnation: 4}, Unverified: true,
 	})
 }
 
 // goneProcess is a process that has ended.
-func goneProcess(t *testing.T) host.Process {
+func goneProcess(t *testing.T) driver.Process {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "sleep", "600")
 	if err := cmd.Start(); err != nil {
@@ -161,22 +161,22 @@ func goneProcess(t *testing.T) host.Process {
 	return id
 }
 
-func processOf(t *testing.T, cmd *exec.Cmd) host.Process {
+func processOf(t *testing.T, cmd *exec.Cmd) driver.Process {
 	t.Helper()
 	id, err := proc.Identify(cmd.Process.Pid)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return host.Process{PID: id.PID, StartTime: id.Start}
+	return driver.Process{PID: id.PID, StartTime: id.Start}
 }
 
 // sleeper is a process of an instance; empty: of none. It's killed with the test.
-func sleeper(t *testing.T, instance string) host.Process {
+func sleeper(t *testing.T, instance string) driver.Process {
 	t.Helper()
 	return startWith(t, exec.CommandContext(t.Context(), "sleep", "600"), instance)
 }
 
-func startWith(t *testing.T, cmd *exec.Cmd, instance string) host.Process {
+func startWith(t *testing.T, cmd *exec.Cmd, instance string) driver.Process {
 	t.Helper()
 	if instance != "" {
 		cmd.Env = append(os.Environ(), "SNAKEPIT_WORKER_TOKEN="+instance+"0123456789abcdef")
@@ -192,7 +192,7 @@ func startWith(t *testing.T, cmd *exec.Cmd, instance string) host.Process {
 	return id
 }
 
-func isAlive(p host.Process) bool { return !proc.Gone(identityOf(p)) }
+func isAlive(p driver.Process) bool { return !proc.Gone(identityOf(p)) }
 
 // holdLock locks a file until the test's end.
 func holdLock(t *testing.T, path string) {
@@ -216,12 +216,12 @@ func TestNeighbourEndsWhatADeadNodeLeftAndNobodyElse(t *testing.T) {
 	stranger, neighbour := sleeper(t, ""), sleeper(t, other)
 	s.record("w-1", goneProcess(t))
 	s.record("w-2", wiped)
-	s.record("w-3", host.Process{PID: stranger.PID, StartTime: stranger.StartTime + 1}) // its pid was used again
+	s.record("w-3", driver.Process{PID: stranger.PID, StartTime: stranger.StartTime + 1}) // its pid was used again
 	s.reap(t.Context())
 	if isAlive(ours) || isAlive(wiped) || !isAlive(stranger) || !isAlive(neighbour) {
 		t.Errorf("alive: %v with its token, %v by its record, %v a stranger, %v another host's", isAlive(ours), isAlive(wiped), isAlive(stranger), isAlive(neighbour))
 	}
-	if want := []host.WorkerID{"w-1", "w-2", "w-3"}; !slices.Equal(s.registry.released, want) {
+	if want := []driver.WorkerID{"w-1", "w-2", "w-3"}; !slices.Equal(s.registry.released, want) {
 		t.Errorf("released %v, want %v", s.registry.released, want)
 	}
 	if left := runFolders(s.Bases[0]); !slices.Equal(left, []string{filepath.Join(s.Bases[0], "0000a11e")}) {
@@ -232,10 +232,10 @@ func TestNeighbourEndsWhatADeadNodeLeftAndNobodyElse(t *testing.T) {
 func TestManyNeighboursMayCleanAtOnce(t *testing.T) {
 	t.Parallel()
 	s := newMachineFixture(t)
-	var orphans []host.Process
+	var orphans []driver.Process
 	for i := range 4 {
 		orphans = append(orphans, sleeper(t, s.instance))
-		s.record(host.WorkerID("w-"+strconv.Itoa(i)), orphans[i])
+		s.record(driver.WorkerID("w-"+strconv.Itoa(i)), orphans[i])
 	}
 	var all sync.WaitGroup
 	for range 4 {
@@ -262,25 +262,25 @@ func TestNeighbourTouchesNothingOfWhomIsNotVerifiablyDead(t *testing.T) {
 	for name, alive := range map[string]func(t *testing.T, s *machineFixture){
 		"its process lives": func(t *testing.T, s *machineFixture) {
 			t.Helper()
-			s.change(func(m *cluster.Member) { m.Process = sleeper(t, "") })
+			s.change(func(m *fsm.Member) { m.Process = sleeper(t, "") })
 		},
 		"its process isn't known": func(_ *testing.T, s *machineFixture) {
-			s.change(func(m *cluster.Member) { m.Process = host.Process{} })
+			s.change(func(m *fsm.Member) { m.Process = driver.Process{} })
 		},
 		"it's another machine": func(_ *testing.T, s *machineFixture) {
-			s.change(func(m *cluster.Member) { m.Machine.Machine = "there" })
+			s.change(func(m *fsm.Member) { m.Machine.Machine = "there" })
 		},
 		"it's another PID namespace": func(_ *testing.T, s *machineFixture) {
-			s.change(func(m *cluster.Member) { m.Machine.PIDNamespace = "pid:[1]" })
+			s.change(func(m *fsm.Member) { m.Machine.PIDNamespace = "pid:[1]" })
 		},
-		"it was another boot": func(_ *testing.T, s *machineFixture) { s.change(func(m *cluster.Member) { m.Machine.Boot = "before" }) },
+		"it was another boot": func(_ *testing.T, s *machineFixture) { s.change(func(m *fsm.Member) { m.Machine.Boot = "before" }) },
 		"it's up": func(_ *testing.T, s *machineFixture) {
-			s.change(func(m *cluster.Member) { m.Status = cluster.StatusUp })
+			s.change(func(m *fsm.Member) { m.Status = fsm.StatusUp })
 		},
 		"it's about to be back": func(_ *testing.T, s *machineFixture) {
-			s.change(func(m *cluster.Member) { m.Status = cluster.StatusPausing })
+			s.change(func(m *fsm.Member) { m.Status = fsm.StatusPausing })
 		},
-		"it's this very node": func(_ *testing.T, s *machineFixture) { s.change(func(m *cluster.Member) { m.ID = "me" }) },
+		"it's this very node": func(_ *testing.T, s *machineFixture) { s.change(func(m *fsm.Member) { m.ID = "me" }) },
 		"its next start is on its way": func(t *testing.T, s *machineFixture) {
 			t.Helper()
 			holdLock(t, filepath.Join(s.run, discover.LockFile))
@@ -327,7 +327,7 @@ func TestNeighbourSparesARecordedProcessThatAShimKeepsOrWhoseHostLives(t *testin
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { proc.Kill(id) })
-	kept := host.Process{PID: id.PID, StartTime: id.Start}
+	kept := driver.Process{PID: id.PID, StartTime: id.Start}
 	s.record("kept", kept)
 	s.reap(t.Context())
 	if !isAlive(kept) || len(s.registry.released) > 0 {
@@ -338,9 +338,9 @@ func TestNeighbourSparesARecordedProcessThatAShimKeepsOrWhoseHostLives(t *testin
 	worker := sleeper(t, "")
 	s.record("w", worker)
 	s.record("gone", goneProcess(t))
-	s.change(func(m *cluster.Member) { m.Process = sleeper(t, "") }) // it hangs, and was given up
+	s.change(func(m *fsm.Member) { m.Process = sleeper(t, "") }) // it hangs, and was given up
 	s.reap(t.Context())
-	if want := []host.WorkerID{"gone"}; !isAlive(worker) || !slices.Equal(s.registry.released, want) {
+	if want := []driver.WorkerID{"gone"}; !isAlive(worker) || !slices.Equal(s.registry.released, want) {
 		t.Errorf("of a host that lives: alive %v, released %v", isAlive(worker), s.registry.released)
 	}
 }
@@ -355,32 +355,32 @@ func TestRegistryIsToldAgainOfWhatItDidNotHear(t *testing.T) {
 	}
 	s.registry.unverified[0].Worker = "w"
 	s.reap(t.Context())
-	if want := []host.WorkerID{"w"}; !slices.Equal(s.registry.released, want) {
+	if want := []driver.WorkerID{"w"}; !slices.Equal(s.registry.released, want) {
 		t.Errorf("released %v", s.registry.released)
 	}
 }
 
 // deadOwner is the dead node of a machineFixture as an owner.
-func deadOwner() host.Owner { return host.Owner{Node: "dead", Incarnation: 4} }
+func deadOwner() driver.Owner { return driver.Owner{Node: "dead", Incarnation: 4} }
 
 func TestEstateIsThatOfTheDeadOwnerAlone(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		change func(t *testing.T, s *machineFixture)
-		from   host.Owner
+		from   driver.Owner
 		want   string
 	}{
 		"it is there":             {func(*testing.T, *machineFixture) {}, deadOwner(), ""},
-		"an earlier registration": {func(*testing.T, *machineFixture) {}, host.Owner{Node: "dead", Incarnation: 3}, "it has been started again"},
-		"this node's last start":  {func(*testing.T, *machineFixture) {}, host.Owner{Node: "me", Incarnation: 9}, "it was this node's last start"},
-		"nobody":                  {func(*testing.T, *machineFixture) {}, host.Owner{Node: "who", Incarnation: 1}, "the registry doesn't know it"},
+		"an earlier registration": {func(*testing.T, *machineFixture) {}, driver.Owner{Node: "dead", Incarnation: 3}, "it has been started again"},
+		"this node's last start":  {func(*testing.T, *machineFixture) {}, driver.Owner{Node: "me", Incarnation: 9}, "it was this node's last start"},
+		"nobody":                  {func(*testing.T, *machineFixture) {}, driver.Owner{Node: "who", Incarnation: 1}, "the registry doesn't know it"},
 		"another machine": {func(_ *testing.T, s *machineFixture) {
-			s.change(func(m *cluster.Member) { m.Machine.Machine = "there" })
+			s.change(func(m *fsm.Member) { m.Machine.Machine = "there" })
 		}, deadOwner(), errOtherMachine.Error()},
 		"it's up": {func(_ *testing.T, s *machineFixture) {
-			s.change(func(m *cluster.Member) { m.Status = cluster.StatusUp })
+			s.change(func(m *fsm.Member) { m.Status = fsm.StatusUp })
 		}, deadOwner(), "it is up"},
-		"its process isn't known": {func(_ *testing.T, s *machineFixture) { s.change(func(m *cluster.Member) { m.Process.PID = 0 }) }, deadOwner(), "its process 0 lives"},
+		"its process isn't known": {func(_ *testing.T, s *machineFixture) { s.change(func(m *fsm.Member) { m.Process.PID = 0 }) }, deadOwner(), "its process 0 lives"},
 		"its next start has it": {func(t *testing.T, s *machineFixture) {
 			t.Helper()
 			holdLock(t, filepath.Join(s.run, discover.LockFile))
@@ -397,7 +397,7 @@ func TestEstateIsThatOfTheDeadOwnerAlone(t *testing.T) {
 			switch {
 			case tt.want != "" && (err == nil || err.Error() != tt.want):
 				t.Errorf("%+v, %v; want %q", got, err, tt.want)
-			case tt.want == "" && (err != nil || got != plugin.Estate{Dir: s.run, Instance: s.instance}):
+			case tt.want == "" && (err != nil || got != plugin.DeadHost{Dir: s.run, Instance: s.instance}):
 				t.Errorf("%+v, %v", got, err)
 			}
 		})
@@ -411,16 +411,16 @@ func TestEstateIsThatOfTheDeadOwnerAlone(t *testing.T) {
 
 // fakeAdopter takes over the workers that keep selects.
 type fakeAdopter struct {
-	workers []host.WorkerID
-	from    plugin.Estate
+	workers []driver.WorkerID
+	from    plugin.DeadHost
 	err     error
 }
 
-func (a *fakeAdopter) Adopt(_ context.Context, e plugin.Estate, keep func(host.WorkerID) bool) (all []host.Survivor, err error) {
+func (a *fakeAdopter) Adopt(_ context.Context, e plugin.DeadHost, keep func(driver.WorkerID) bool) (all []driver.Survivor, err error) {
 	a.from = e
 	for _, w := range a.workers {
 		if keep(w) {
-			all = append(all, host.Survivor{Worker: w})
+			all = append(all, driver.Survivor{Worker: w})
 		}
 	}
 	return all, a.err
@@ -431,10 +431,10 @@ func TestOnlyWorkersAllOfWhoseSessionsAreOursAreTakenOver(t *testing.T) {
 	s := newMachineFixture(t)
 	holdLock(t, filepath.Join(s.run, shim.LockFile))
 	s.record("ours", sleeper(t, s.instance))
-	a := &fakeAdopter{workers: []host.WorkerID{"ours", "shared", "theirs", "waits", "idle", ""}}
+	a := &fakeAdopter{workers: []driver.WorkerID{"ours", "shared", "theirs", "waits", "idle", ""}}
 	s.Launcher = a
-	ours, theirs := host.Owner{Node: "me", Incarnation: 9}, host.Owner{Node: "third", Incarnation: 5}
-	s.registry.moved = []cluster.MovedSession{
+	ours, theirs := driver.Owner{Node: "me", Incarnation: 9}, driver.Owner{Node: "third", Incarnation: 5}
+	s.registry.moved = []fsm.MovedSession{
 		{ID: "1", Home: "ours", Owner: deadOwner()}, // it moves while we wait
 		{ID: "2", Home: "ours", Owner: ours},
 		{ID: "3", Home: "shared", Owner: theirs},
@@ -444,14 +444,14 @@ func TestOnlyWorkersAllOfWhoseSessionsAreOursAreTakenOver(t *testing.T) {
 	}
 	s.registry.looks = 3
 	got := s.Adopt(t.Context(), deadOwner())
-	if len(got) != 1 || got[0].Worker != "ours" || a.from != (plugin.Estate{Dir: s.run, Instance: s.instance}) {
+	if len(got) != 1 || got[0].Worker != "ours" || a.from != (plugin.DeadHost{Dir: s.run, Instance: s.instance}) {
 		t.Errorf("%+v of %+v", got, a.from)
 	}
-	s.registry.moved = append(s.registry.moved, cluster.MovedSession{ID: "6", Home: "waits", Owner: deadOwner()})
+	s.registry.moved = append(s.registry.moved, fsm.MovedSession{ID: "6", Home: "waits", Owner: deadOwner()})
 	if got := s.Adopt(t.Context(), deadOwner()); len(got) != 1 {
 		t.Errorf("with one that stays where it was: %+v", got)
 	}
-	a.from = plugin.Estate{}
+	a.from = plugin.DeadHost{}
 	for i := range s.registry.moved {
 		s.registry.moved[i].Owner = theirs
 	}
@@ -464,8 +464,8 @@ func TestOnlyWorkersAllOfWhoseSessionsAreOursAreTakenOver(t *testing.T) {
 		t.Error("it has survivors of a failed adoption")
 	}
 	a.err = nil
-	s.change(func(m *cluster.Member) { m.Machine.Machine = "there" })
-	a.from = plugin.Estate{}
+	s.change(func(m *fsm.Member) { m.Machine.Machine = "there" })
+	a.from = plugin.DeadHost{}
 	if s.Adopt(t.Context(), deadOwner()) != nil || a.from.Dir != "" {
 		t.Error("it adopts from another machine")
 	}
@@ -473,20 +473,20 @@ func TestOnlyWorkersAllOfWhoseSessionsAreOursAreTakenOver(t *testing.T) {
 
 func TestNeighbourHoldsSessionsWhileTheNextStartHasTheirLiveWorker(t *testing.T) {
 	t.Parallel()
-	me := host.Owner{Node: "me", Incarnation: 9}
+	me := driver.Owner{Node: "me", Incarnation: 9}
 	for name, c := range map[string]struct {
-		worker func(*testing.T) host.Process
-		owner  host.Owner
+		worker func(*testing.T) driver.Process
+		owner  driver.Owner
 		holds  bool
 	}{
-		"it lives":     {func(t *testing.T) host.Process { t.Helper(); return sleeper(t, "") }, me, true},
+		"it lives":     {func(t *testing.T) driver.Process { t.Helper(); return sleeper(t, "") }, me, true},
 		"it was ended": {goneProcess, me, false},
-		"it went back": {func(t *testing.T) host.Process { t.Helper(); return sleeper(t, "") }, host.Owner{Node: "dead", Incarnation: 10}, false},
+		"it went back": {func(t *testing.T) driver.Process { t.Helper(); return sleeper(t, "") }, driver.Owner{Node: "dead", Incarnation: 10}, false},
 	} {
 		s := newMachineFixture(t)
 		holdLock(t, filepath.Join(s.run, discover.LockFile))
 		s.record("w", c.worker(t))
-		s.registry.moved = []cluster.MovedSession{{ID: "1", Home: "w", Owner: c.owner}}
+		s.registry.moved = []fsm.MovedSession{{ID: "1", Home: "w", Owner: c.owner}}
 		bound := time.Minute
 		if c.holds {
 			bound = 3 * movesPoll
@@ -501,8 +501,8 @@ func TestNeighbourHoldsSessionsWhileTheNextStartHasTheirLiveWorker(t *testing.T)
 
 func TestSurvivorsGoOnWhereSessionsLiveOrLivedBeforeTheirNodeWasLost(t *testing.T) {
 	t.Parallel()
-	me, other := host.Owner{Node: "me", Incarnation: 9}, host.Owner{Node: "other", Incarnation: 2}
-	sessions := []host.Session{
+	me, other := driver.Owner{Node: "me", Incarnation: 9}, driver.Owner{Node: "other", Incarnation: 2}
+	sessions := []driver.Session{
 		{ID: "1", Owner: me, Home: "bound"},
 		{ID: "2", Owner: me},
 		{ID: "3", Owner: me},
@@ -511,11 +511,11 @@ func TestSurvivorsGoOnWhereSessionsLiveOrLivedBeforeTheirNodeWasLost(t *testing.
 		{ID: "6", Owner: me, Home: "shared"},
 		{ID: "7", Owner: other, Home: "elsewhere"},
 	}
-	lived := func(id host.SessionID) host.Left {
-		return map[host.SessionID]host.Left{"1": {Home: "former"}, "2": {Home: "left"}, "5": {Home: "lost"}, "7": {Home: "shared"}}[id]
+	lived := func(id driver.SessionID) driver.Left {
+		return map[driver.SessionID]driver.Left{"1": {Home: "former"}, "2": {Home: "left"}, "5": {Home: "lost"}, "7": {Home: "shared"}}[id]
 	}
 	got := homesOf("me", sessions, lived, lived)
-	if want := map[host.WorkerID]bool{"bound": true, "left": true}; !maps.Equal(got, want) {
+	if want := map[driver.WorkerID]bool{"bound": true, "left": true}; !maps.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/stats"
 )
 
 // Status is that of a host with two pools: one works, and one can't start its workers.
@@ -35,9 +35,9 @@ func Status() backend.Status {
 }
 
 // Times is n times, from a millisecond on.
-func Times(n uint32) host.Histogram {
-	return host.Histogram{
-		Buckets: []host.Bucket{
+func Times(n uint32) stats.Histogram {
+	return stats.Histogram{
+		Buckets: []stats.Bucket{
 			{From: time.Millisecond, Below: 1125 * time.Microsecond, Count: uint64(n - 1)}, {From: 2 * time.Second, Below: 2250 * time.Millisecond, Count: 1},
 		},
 		Sum: time.Duration(n-1)*time.Millisecond + 2*time.Second, Max: 2 * time.Second,

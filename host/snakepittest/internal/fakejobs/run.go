@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -147,7 +147,7 @@ func (q *Queue) attempt(ctx context.Context, j *job) ([]byte, error) {
 	}
 	defer call.Close()
 	var chunks [][]byte
-	err = calls.ReadEach(ctx, call, func(m host.Message) error {
+	err = calls.ReadEach(ctx, call, func(m driver.Message) error {
 		if m.Progress == nil && len(m.Payload) > 0 {
 			chunks = append(chunks, m.Payload)
 		}
