@@ -9,7 +9,7 @@ import (
 // have lost another owner since are left out. It's read from memory.
 func (n *Node) Moved(from driver.Owner) []fsm.MovedSession { return n.machine.Moved(from) }
 
-// Left implements driver.LeftRegistry.
+// Left implements driver.OwnerRegistry.
 func (n *Node) Left(id driver.SessionID) driver.Left { return n.machine.LeftHome(id) }
 
 // LeftEpoch is an epoch since which a session has had no other home than that of Left; zero: there is none.

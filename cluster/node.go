@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -46,14 +46,7 @@ type Node struct {
 	done      chan struct{} // closed when nothing of the node is left
 }
 
-var (
-	_ driver.Registry        = (*Node)(nil)
-	_ driver.ProcessRegistry = (*Node)(nil)
-	_ driver.OwnerRegistry   = (*Node)(nil)
-	_ driver.NodeRegistry    = (*Node)(nil)
-	_ driver.StateRegistry   = (*Node)(nil)
-	_ driver.ToolRegistry    = (*Node)(nil)
-)
+var _ registry.Registry = (*Node)(nil)
 
 // Open opens the registry in a directory, or makes a registry there, and returns once it has caught
 // up: what was acknowledged before is there, and writes are taken. It blocks until then; ctx bounds

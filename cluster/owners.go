@@ -28,7 +28,7 @@ func (n *Node) Serves(node string) bool {
 	return m != nil && m.Serves()
 }
 
-// OtherNodes implements driver.NodeLister.
+// OtherNodes implements driver.NodeRegistry.
 func (n *Node) OtherNodes() []string {
 	var all []string
 	for _, m := range n.machine.Members() {
@@ -90,7 +90,7 @@ func (m *membership) ownerChange(id driver.SessionID) driver.OwnerChange {
 	return driver.OwnerChange{Session: m.n.callerCopy(row), Owner: row.Owner, Mine: mine}
 }
 
-// ExpireSession implements driver.ExpiryRegistry. The session is ended only while it has
+// ExpireSession implements driver.OwnerRegistry. The session is ended only while it has
 // the epoch under which its time has run out: an owner that lost the session can't end it
 // for its successor.
 func (n *Node) ExpireSession(ctx context.Context, id driver.SessionID, epoch uint64) error {

@@ -55,7 +55,7 @@ func (n *Node) Place(ctx context.Context, pool string, sessions int) ([]driver.O
 	}
 }
 
-// OtherOwners implements driver.OwnerLister.
+// OtherOwners implements driver.NodeRegistry.
 func (n *Node) OtherOwners() (all []driver.Owner) {
 	for _, m := range n.machine.Members() {
 		if m.Status == fsm.StatusUp && m.ID != n.ID() {

@@ -37,3 +37,6 @@ func (s recordStore) propose(ctx context.Context, c *snakepitv1.WriteRecord) (ve
 	o, err := s.node.propose(ctx, &snakepitv1.RegistryCommand{Command: &snakepitv1.RegistryCommand_WriteRecord{WriteRecord: c}})
 	return o.Version, err
 }
+
+// HasDrain implements registry.Registry.
+func (n *Node) HasDrain(node string) bool { return replicated.HasDrain(n.Records(), node) }

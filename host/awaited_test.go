@@ -23,7 +23,7 @@ type revokingWorker struct {
 	revoked *atomic.Int32
 }
 
-type revokedRun struct{ driver.Running }
+type revokedRun struct{ driver.Run }
 
 func (l revokingLauncher) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
 	w, err := l.Launcher.Launch(ctx, spec, serve)
@@ -32,7 +32,7 @@ func (l revokingLauncher) Launch(ctx context.Context, spec driver.Spec, serve dr
 
 func (revokingWorker) CanRevoke() bool { return true }
 
-func (w revokingWorker) Start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
+func (w revokingWorker) Start(ctx context.Context, inv driver.Invocation) (driver.Run, error) {
 	if !inv.Revocable {
 		return w.Worker.Start(ctx, inv)
 	}
@@ -43,6 +43,8 @@ func (w revokingWorker) Start(ctx context.Context, inv driver.Invocation) (drive
 func (revokedRun) Recv(context.Context) (driver.Message, error) {
 	return driver.Message{}, driver.ErrRevoked
 }
+
+func (revokedRun) End() error { return driver.ErrRevoked }
 
 func (revokedRun) Done() <-chan struct{} {
 	done := make(chan struct{})

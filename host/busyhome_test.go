@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -24,7 +25,7 @@ const soon = 20 * time.Millisecond
 func twoHomes(k *keeping, moveAfter time.Duration) func(*host.Config, *hosttest.Launcher) {
 	return func(c *host.Config, l *hosttest.Launcher) {
 		k.adapter(nil)(c, l)
-		c.Registry = checkpoint.NewLocal(0)
+		c.Registry = registry.NewLocal(0)
 		c.Pools[0].Size, c.Pools[0].Memory.MoveAfter = 2, moveAfter
 		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "think"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 			time.Sleep(100 * time.Millisecond)

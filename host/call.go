@@ -56,6 +56,7 @@ type Call struct {
 type attempt struct {
 	call       *Call
 	run        driver.Running
+	onWorker   driver.Run    // the same as run, if that has a grant
 	grant      *pool.Grant   // nil for a host tool, and on another node
 	place      *driver.Place // where the call runs on another node, or for another caller; nil: the run is its own
 	began      time.Duration
@@ -407,7 +408,7 @@ func (a *attempt) free() {
 		if s := a.session(); s.UsesMemory() {
 			a.checkpoint = a.endInMemory(s)
 		}
-		a.grant.CheckOutcome(a.run, a.call.probe.Swap(0))
+		a.grant.CheckOutcome(a.onWorker, a.call.probe.Swap(0))
 		a.countRun()
 		a.finishSpan()
 		a.grant.Release()
@@ -415,7 +416,7 @@ func (a *attempt) free() {
 	if a.onRelease != nil {
 		a.onRelease()
 	}
-	a.turn.PassAfter(a.run)
+	a.turn.PassAfter(a.onWorker)
 	a.call.host.leaveResumable(a.resumable)
 	a.call.host.life.Exit()
 }

@@ -24,7 +24,7 @@ func (h *Host) newCallIDs() *callids.Table {
 		QuorumWait: h.cfg.QuorumWait, MaxIDs: h.cfg.MaxCallIDs, Nodes: h.routes.locator(),
 	}
 	if !h.cfg.IDsInMemory {
-		cfg.Claims = h.registryCan.Claims
+		cfg.Claims = h.cfg.Registry.Claims()
 	}
 	engine := callids.Engine{
 		Go: h.life.Go, Stopping: h.life.Stopping(), UntilStopping: h.life.UntilStopping,

@@ -46,7 +46,7 @@ func (c *Call) checkout(ctx context.Context, turn *sessions.Turn, t *pool.Ticket
 }
 
 // startRun hands the call to a worker. The span is nil unless the call is sampled.
-func (c *Call) startRun(ctx context.Context, worker driver.Worker, inv driver.Invocation) (driver.Running, *tracing.Span, error) {
+func (c *Call) startRun(ctx context.Context, worker driver.Worker, inv driver.Invocation) (driver.Run, *tracing.Span, error) {
 	span := c.span.Child("run")
 	if span != nil {
 		inv.Metadata = span.InjectForWorker(inv.Metadata)
@@ -60,11 +60,7 @@ func (a *attempt) finishSpan() {
 	if a.span == nil {
 		return
 	}
-	var err error
-	if ender, ok := a.run.(driver.Ender); ok {
-		err = ender.End()
-	}
-	if !errors.Is(err, driver.ErrRevoked) {
+	if err := a.onWorker.End(); !errors.Is(err, driver.ErrRevoked) {
 		a.span.FinishAt(time.Now().Add(-a.checkpoint.TimeInWorker()), errdefs.Where{Worker: string(a.grant.Member().ID())}, err)
 	}
 }

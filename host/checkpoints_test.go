@@ -18,6 +18,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/registry"
 )
 
 // memoryRig is a host with one worker of four slots, whose adapter has no hooks.
@@ -25,7 +26,7 @@ type memoryRig struct {
 	*rig
 
 	adapter  keeping
-	registry *checkpoint.Local
+	registry *registry.Local
 
 	saves       atomic.Int32 // checkpoints that the worker was asked for
 	running     atomic.Int32 // calls of the tool wait
@@ -38,7 +39,7 @@ type memoryRig struct {
 
 func inMemoryBubble(t *testing.T, settings checkpoint.Settings, test func(r *memoryRig)) {
 	t.Helper()
-	m := &memoryRig{registry: checkpoint.NewLocal(0), failure: map[string]error{}}
+	m := &memoryRig{registry: registry.NewLocal(0), failure: map[string]error{}}
 	m.adapter.hasNoHooks, m.adapter.onMemory = true, m.onMemory
 	configure := func(c *host.Config, l *hosttest.Launcher) {
 		m.adapter.adapter(nil)(c, l)

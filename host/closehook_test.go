@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -51,7 +52,7 @@ func TestCloseHookReadsAndWritesTheStateWhateverEndsTheSession(t *testing.T) {
 	for name, end := range sessionEnds() {
 		t.Run(name, func(t *testing.T) {
 			var read []byte
-			registry := driver.NewMemoryRegistry(0)
+			registry := registry.NewLocal(0)
 			inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
 				writesAtTheEnd(t, []byte("goodbye"), &read)(c, l)
 				c.Registry = registry

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // CloseIdleSession ends a session that has had no call for the time idle, and reports whether it has ended. The session's
@@ -19,11 +18,7 @@ func (h *Host) CloseIdleSession(ctx context.Context, id driver.SessionID, idle t
 		return err
 	}
 	end.there = func(ctx context.Context, node string, id driver.SessionID) (err error) {
-		peers := h.routes.peersCan.IdleCloser
-		if peers == nil {
-			return errdefs.New(errdefs.Unimplemented, "other nodes can't be asked to close their idle sessions")
-		}
-		hasEnded, err = peers.CloseIdleSession(ctx, node, id, idle)
+		hasEnded, err = h.routes.peers.CloseIdleSession(ctx, node, id, idle)
 		return err
 	}
 	ctx, cancel := h.sessions.WithCallTimeout(ctx)

@@ -88,7 +88,7 @@ func (h *Host) TerminateSession(ctx context.Context, id driver.SessionID) error 
 func (h *Host) terminateSession(ctx context.Context, id driver.SessionID) error {
 	end := ownerRequest{session: id, here: h.sessions.EndWithCalls, isForced: true}
 	if h.routes != nil {
-		end.there = h.routes.terminate
+		end.there = h.routes.peers.TerminateSession
 	}
 	if pool.LineageOf(ctx).Has(id) {
 		return h.endLater(ctx, id, func(ctx context.Context) error { return h.endSession(ctx, end) })
@@ -141,12 +141,4 @@ func (h *Host) askOwner(ctx context.Context, q ownerRequest) error {
 	}
 	try := func() (string, error) { return h.routes.tryAtOwner(ctx, q) }
 	return h.sessions.At(h.routes.search(ctx, id, new(tries), try, unlessOwnerChanged), id)
-}
-
-// terminate ends a session of another node with its calls.
-func (r *routes) terminate(ctx context.Context, node string, id driver.SessionID) error {
-	if p := r.peersCan.Terminator; p != nil {
-		return p.TerminateSession(ctx, node, id)
-	}
-	return errdefs.New(errdefs.Unimplemented, "sessions of other nodes can't be ended with their calls")
 }

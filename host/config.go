@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/internal/defaults"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -28,8 +29,8 @@ type PoolConfig = pool.Config
 type Config struct {
 	Node     string // the host's name in errors and lists; empty: "local"
 	Pools    []pool.Config
-	Registry driver.Registry // nil: in memory, gone with the host
-	Peers    driver.Peers    // the other nodes, if Registry is an OwnerRegistry; nil: there are none
+	Registry registry.Registry // nil: in memory, gone with the host
+	Peers    driver.Peers      // the other nodes; nil: there are none
 	// Adopt takes over workers of a dead owner on this machine: those whose sessions all
 	// belong to this node by now. The launcher then has them as survivors, like those of an
 	// earlier host. Adopt blocks until it's known whether there are any. nil: there's no

@@ -74,11 +74,7 @@ func (r *routes) copySession(ctx context.Context, from, to driver.SessionID) err
 
 // copyAt has another node copy a session.
 func (r *routes) copyAt(ctx context.Context, node string, from, to driver.SessionID) error {
-	peers := r.peersCan.Copier
-	if peers == nil {
-		return errdefs.New(errdefs.Unimplemented, "sessions of other nodes can't be copied")
-	}
-	if err := peers.CopySession(ctx, node, from, to); err != nil {
+	if err := r.peers.CopySession(ctx, node, from, to); err != nil {
 		return err
 	}
 	_ = r.host.sessions.AwaitCurrentRegistry(ctx) // The caller may name the copy here next. The copy exists even if this fails.

@@ -22,7 +22,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -179,7 +179,7 @@ type departureRun struct {
 
 	nodes    *nodes
 	adapter  keeping
-	registry *checkpoint.Local
+	registry *registry.Local
 	records  sync.Map
 	log      bytes.Buffer
 
@@ -192,7 +192,7 @@ type departureRun struct {
 func (d *departureRun) record(t *testing.T) string {
 	t.Helper()
 	d.adapter.onHook, d.adapter.endsWrite = d.onHook, true
-	d.registry, d.hooks = checkpoint.NewLocal(0), map[driver.WorkerID]string{}
+	d.registry, d.hooks = registry.NewLocal(0), map[driver.WorkerID]string{}
 	if d.inCluster {
 		d.nodes = newNodes(t, 2, func(_ string, c *host.Config, l *hosttest.Launcher) { d.configure(c, l) })
 		d.rig = d.nodes.rigs["n1"]

@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -55,15 +56,15 @@ func TestUseOfASessionPostponesItsRemovalToTheMoment(t *testing.T) {
 }
 
 // slowCloses is a registry in which each close is a write to a disk.
-type slowCloses struct{ *driver.MemoryRegistry }
+type slowCloses struct{ *registry.Local }
 
 func (s slowCloses) CloseSession(ctx context.Context, id driver.SessionID, expired bool) error {
 	time.Sleep(10 * time.Millisecond)
-	return s.MemoryRegistry.CloseSession(ctx, id, expired)
+	return s.Local.CloseSession(ctx, id, expired)
 }
 
 func TestExpiredSessionsShareTheirWaitsForTheRegistry(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Registry = slowCloses{driver.NewMemoryRegistry(0)} }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Registry = slowCloses{registry.NewLocal(0)} }, func(r *rig) {
 		r.wave("echo", "s", 2000)
 		time.Sleep(time.Hour + 100*time.Millisecond)
 		r.wantOpen(0)
@@ -97,7 +98,7 @@ func TestSessionsOfARemovedPoolAllExpireInTime(t *testing.T) {
 
 // lateCloses is a registry that refuses each close before a time.
 type lateCloses struct {
-	*driver.MemoryRegistry
+	*registry.Local
 
 	from time.Time
 }
@@ -106,7 +107,7 @@ func (l lateCloses) CloseSession(ctx context.Context, id driver.SessionID, expir
 	if time.Now().Before(l.from) {
 		return errdefs.New(errdefs.NoQuorum, "no leader")
 	}
-	return l.MemoryRegistry.CloseSession(ctx, id, expired)
+	return l.Local.CloseSession(ctx, id, expired)
 }
 
 func TestFailedExpiryOfASessionWithoutAPoolIsTriedAgainSoon(t *testing.T) {
@@ -114,7 +115,7 @@ func TestFailedExpiryOfASessionWithoutAPoolIsTriedAgainSoon(t *testing.T) {
 	inBubble(t, withRegistry(s), func(r *rig) {
 		r.must(driver.Request{Tool: "echo", Session: "s"})
 		next := r.restart(s, func(c *host.Config, _ *hosttest.Launcher) {
-			c.Pools[0].Name, c.Registry = "other", lateCloses{s.MemoryRegistry, time.Now().Add(time.Hour + 10*time.Second)}
+			c.Pools[0].Name, c.Registry = "other", lateCloses{s.Local, time.Now().Add(time.Hour + 10*time.Second)}
 		})
 		time.Sleep(time.Hour + time.Minute)
 		next.wantOpen(0)

@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -134,18 +135,18 @@ func TestAffinityIsTheCallsThenTheConfiguredThenTheAdapters(t *testing.T) {
 }
 
 // slowRegistry takes a second to open a session.
-type slowRegistry struct{ *driver.MemoryRegistry }
+type slowRegistry struct{ *registry.Local }
 
 func (s slowRegistry) OpenSession(ctx context.Context, x driver.Session) (driver.Session, error) {
 	time.Sleep(time.Second)
-	return s.MemoryRegistry.OpenSession(ctx, x)
+	return s.Local.OpenSession(ctx, x)
 }
 
 func TestSessionThatOpensWhileItsHomeIsReplacedIsHandedOverToo(t *testing.T) {
 	m := &remembering{}
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
 		alone(m.adapter)(c, l)
-		c.Registry = slowRegistry{driver.NewMemoryRegistry(0)}
+		c.Registry = slowRegistry{registry.NewLocal(0)}
 	}, func(r *rig) {
 		r.ready()
 		first := r.start(r.Context(), driver.Request{Tool: "say", Session: "s", Affinity: driver.AffinityStrictQueue, Payload: []byte("1")})

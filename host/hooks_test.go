@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -145,7 +146,7 @@ func TestFailedOpenHookFailsTheCallAndIsTriedAgain(t *testing.T) {
 
 func TestNewHomeIsGivenTheStateOnce(t *testing.T) {
 	d := &diary{}
-	registry := driver.NewMemoryRegistry(0)
+	registry := registry.NewLocal(0)
 	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { d.hooked("open", "restore")(c, l); c.Registry = registry }, func(r *rig) {
 		c := r.open(driver.Request{Tool: "noted", Session: "s"})
 		_, _ = c.Recv(r.Context())

@@ -20,18 +20,15 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/procrecords"
 	"github.com/snakepit-go/snakepit/host/stats"
-	"github.com/snakepit-go/snakepit/internal/abilities"
-	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // Host runs pools of workers and the calls to them.
 type Host struct {
-	cfg         Config
-	log         hclog.Logger
-	life        *lifetime.Lifetime
-	registryCan abilities.Registry
-	launcherCan abilities.Launcher
+	cfg  Config
+	log  hclog.Logger
+	life *lifetime.Lifetime
 
 	pools         *poolset.Set
 	tools         *toolcatalog.HostTools
@@ -67,14 +64,12 @@ func New(cfg Config) (*Host, error) {
 		return nil, err
 	}
 	if cfg.Registry == nil {
-		cfg.Registry = checkpoint.NewLocal(cfg.MaxSessions)
+		cfg.Registry = registry.NewLocal(cfg.MaxSessions)
 	}
 	h := &Host{
 		cfg:           cfg,
 		log:           cfg.Logger,
 		life:          lifetime.New(),
-		registryCan:   abilities.OfRegistry(cfg.Registry),
-		launcherCan:   abilities.OfLauncher(cfg.Launcher),
 		records:       procrecords.New(cfg.Registry, cfg.Node, cfg.Machine, cfg.Logger),
 		deadlines:     newDeadlines(cfg),
 		started:       time.Now(),
@@ -91,13 +86,13 @@ func New(cfg Config) (*Host, error) {
 	}
 	h.routes = newRoutes(h, owners)
 	if h.routes != nil {
-		h.catalog.Registry = h.registryCan.Tools
+		h.catalog.Registry = cfg.Registry
 	}
-	h.toolPublisher = toolcatalog.NewPublisher(h.registryCan, func() []driver.OfferedTool { return h.ownTools("") }, h.log)
+	h.toolPublisher = toolcatalog.NewPublisher(cfg.Registry, func() []driver.OfferedTool { return h.ownTools("") }, h.log)
 	h.tools = toolcatalog.NewHostTools(cfg.HostToolLimit, h.catalog, h.toolPublisher.Wake, h.expectLoss, h.log)
 	h.sessions = sessions.NewLifecycle(sessions.Config{
-		Node: cfg.Node, Log: h.log, Registry: cfg.Registry, RegistryCan: h.registryCan, Owners: owners, Peers: cfg.Peers, Catalog: h.catalog,
-		Reattacher: h.launcherCan.Reattacher, Adopt: cfg.Adopt, Retires: cfg.Retires, MaxSessions: cfg.MaxSessions, MaxSaved: cfg.MaxSaved,
+		Node: cfg.Node, Log: h.log, Registry: cfg.Registry, Owners: owners, Peers: cfg.Peers, Catalog: h.catalog,
+		Reattacher: cfg.Launcher, Adopt: cfg.Adopt, Retires: cfg.Retires, MaxSessions: cfg.MaxSessions, MaxSaved: cfg.MaxSaved,
 		SaveTimeout: cfg.SaveTimeout, CallTimeout: cfg.CallTimeout, ShutdownTimeout: cfg.ShutdownTimeout, ResumeWait: cfg.ResumeWait, SaveWait: cfg.SaveWait,
 		Offers: h.tools.Exposes, LacksMemory: cfg.LacksMemory, IDsInMemory: cfg.IDsInMemory, MoveWithoutSave: cfg.MoveWithoutSave,
 		HasDueJob: h.hasDueJob, MayHaveJob: h.mayHaveJob, SharePerToken: cfg.SessionSharePerToken,
@@ -108,7 +103,7 @@ func New(cfg Config) (*Host, error) {
 	for _, c := range cfg.Pools {
 		pools = append(pools, h.newPool(c))
 	}
-	h.pools = poolset.New(pools, h.launcherCan.Releaser)
+	h.pools = poolset.New(pools, cfg.Launcher)
 	h.sessions.Connect(h.pools, h.callIDs)
 	if len(pools) == 0 {
 		h.toolPublisher.Wake() // an earlier start of this node may have offered tools

@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -26,7 +27,7 @@ const forMCP = "mcp-0123456789abcdef0123456789"
 const withUUID = "mcp-6f1c2b0e8d4a4f7b9c3e5a7d1b2f4c68"
 
 // keptIn gives a host the adapter of k, and a registry that the test can write to.
-func keptIn(registry *checkpoint.Local, k *keeping, changes ...func(*host.Config)) func(*host.Config, *hosttest.Launcher) {
+func keptIn(registry *registry.Local, k *keeping, changes ...func(*host.Config)) func(*host.Config, *hosttest.Launcher) {
 	return func(c *host.Config, l *hosttest.Launcher) {
 		k.adapter(nil)(c, l)
 		c.Registry = registry
@@ -36,7 +37,7 @@ func keptIn(registry *checkpoint.Local, k *keeping, changes ...func(*host.Config
 	}
 }
 
-func (r *rig) giveState(registry *checkpoint.Local, id driver.SessionID) {
+func (r *rig) giveState(registry *registry.Local, id driver.SessionID) {
 	r.Helper()
 	record, err := registry.Session(r.Context(), id)
 	if err == nil {
@@ -74,7 +75,7 @@ func (r *rig) wantHomes(want int) {
 }
 
 func TestWithoutATTLOnlySessionsWithoutDataAndThoseOfMCPExpire(t *testing.T) {
-	registry := checkpoint.NewLocal(0)
+	registry := registry.NewLocal(0)
 	inBubble(t, keptIn(registry, &keeping{hasNoHooks: true}, sleepAfter(-1)), func(r *rig) {
 		for _, id := range []driver.SessionID{"memory", withUUID, "t/" + forMCP} {
 			r.remembers(id, "a", "a", 0)
@@ -110,7 +111,7 @@ func TestIdleSessionIsKeptIfItsSaveHookGivesBytes(t *testing.T) {
 		}
 		return nil
 	}}
-	inBubble(t, keptIn(checkpoint.NewLocal(0), k), func(r *rig) {
+	inBubble(t, keptIn(registry.NewLocal(0), k), func(r *rig) {
 		for id, text := range map[driver.SessionID]string{"cart": "tea", "empty": "", "failing": "jam"} {
 			r.must(driver.Request{Tool: "say", Session: id, Payload: []byte(text)})
 		}
@@ -136,7 +137,7 @@ func TestIdleSessionIsKeptIfItsSaveHookGivesBytes(t *testing.T) {
 func TestIdleStrictSessionGivesUpOnlyAWorkerOfItsOwnAndGoesOn(t *testing.T) {
 	t.Parallel()
 	for _, hasOwnWorker := range []bool{false, true} {
-		registry := checkpoint.NewLocal(0)
+		registry := registry.NewLocal(0)
 		inBubbleNow(t, func(c *host.Config, _ *hosttest.Launcher) {
 			c.Registry, c.Pools[0].Settings.PerSession = registry, hasOwnWorker
 		}, func(r *rig) {
@@ -156,7 +157,7 @@ func TestIdleStrictSessionGivesUpOnlyAWorkerOfItsOwnAndGoesOn(t *testing.T) {
 }
 
 func TestSessionTTLHoldsForSessionsThatExist(t *testing.T) {
-	inBubble(t, keptIn(checkpoint.NewLocal(0), &keeping{hasNoHooks: true}), func(r *rig) {
+	inBubble(t, keptIn(registry.NewLocal(0), &keeping{hasNoHooks: true}), func(r *rig) {
 		setTTL := func(ttl time.Duration) {
 			conf := pool.Config{Name: "ml", Command: driver.Command{Path: "fake", Adapter: "fake.py"}, Size: 1, SessionTTL: ttl}
 			if _, err := r.Reconfigure(r.Context(), []pool.Config{conf}); err != nil {
@@ -178,7 +179,7 @@ func TestSessionTTLHoldsForSessionsThatExist(t *testing.T) {
 }
 
 func TestDefaultHourInAStoredRecordDeletesNoData(t *testing.T) {
-	registry := checkpoint.NewLocal(0)
+	registry := registry.NewLocal(0)
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) {
 		c.Registry = registry
 		for id, ttl := range map[driver.SessionID]time.Duration{"ml-data": time.Hour, "ml-empty": time.Hour, "gone-data": time.Hour, "gone-empty": 0, "gone-chosen": day} {
@@ -283,7 +284,7 @@ func TestLocalSessionWaitsForCheckpointsOnlyIfTheKnobIsSet(t *testing.T) {
 	for _, isSet := range []bool{false, true} {
 		durability := func(c *host.Config) { c.Pools[0].Memory = checkpoint.Settings{Sync: true, LocalAsync: !isSet} }
 		k := &keeping{hasNoHooks: true, onMemory: func(string, driver.WorkerID) error { return errdefs.New(errdefs.HostUnreachable, "cut off") }}
-		inBubbleNow(t, keptIn(checkpoint.NewLocal(0), k, durability), func(r *rig) {
+		inBubbleNow(t, keptIn(registry.NewLocal(0), k, durability), func(r *rig) {
 			r.fails(driver.Request{Tool: "say_to_memory", Session: "ordinary"}, errdefs.HostUnreachable)
 			_, err := r.do(r.Context(), driver.Request{Tool: "say_to_memory", Session: "local", Availability: driver.AvailabilityLocal})
 			if (err != nil) != isSet {
@@ -294,7 +295,7 @@ func TestLocalSessionWaitsForCheckpointsOnlyIfTheKnobIsSet(t *testing.T) {
 }
 
 func TestIdleLocalSessionWithDataStaysInItsWorker(t *testing.T) {
-	registry := checkpoint.NewLocal(0)
+	registry := registry.NewLocal(0)
 	inBubble(t, keptIn(registry, &keeping{}), func(r *rig) {
 		for id, text := range map[driver.SessionID]string{"saved": "tea", "empty": "", "state": ""} {
 			r.must(driver.Request{Tool: "say", Session: id, Payload: []byte(text), Availability: driver.AvailabilityLocal})

@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -84,16 +83,7 @@ func (r *routes) staysHere(c *Call) bool {
 }
 
 // others lists the other nodes that serve. A node that has just started has ids before it offers tools.
-func (r *routes) others() []string {
-	if nodes := r.host.registryCan.NodeList; nodes != nil {
-		return nodes.OtherNodes()
-	}
-	offering := map[string]bool{}
-	for _, t := range r.host.catalog.All() {
-		offering[t.Node] = true
-	}
-	return slices.Sorted(maps.Keys(offering))
-}
+func (r *routes) others() []string { return r.host.cfg.Registry.OtherNodes() }
 
 // findResult has this node look for a call, also on the other nodes.
 func (r *routes) findResult(o opening, c *Call) error {
@@ -109,7 +99,7 @@ func (r *routes) locator() *callids.Locator {
 		return nil
 	}
 	l := &callids.Locator{Self: r.host.cfg.Node, Peers: r.peers, Others: r.others, Members: r.others, Serves: r.serves}
-	if registry := r.host.registryCan.Claims; registry != nil {
+	if registry := r.host.cfg.Registry.Claims(); registry != nil {
 		l.Members = registry.Others
 	}
 	return l

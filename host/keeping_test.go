@@ -274,7 +274,7 @@ func (w keepingWorker) Description() driver.Description {
 	return d
 }
 
-func (w keepingWorker) Start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
+func (w keepingWorker) Start(ctx context.Context, inv driver.Invocation) (driver.Run, error) {
 	if inv.Tool == checkpoint.LoadTool || !strings.HasPrefix(inv.Tool, checkpoint.ToolPrefix) {
 		return w.Worker.Start(ctx, inv)
 	}
@@ -288,7 +288,7 @@ func (w keepingWorker) Start(ctx context.Context, inv driver.Invocation) (driver
 
 // answered is a run that has ended without a result, or with that of a partial save.
 type answered struct {
-	driver.Running
+	driver.Run
 
 	err       error
 	isPartial bool
@@ -410,3 +410,8 @@ func (r *rig) leave(replaced ...string) error {
 func sleepAfter(d time.Duration) func(*host.Config) {
 	return func(c *host.Config) { c.Pools[0].Memory.SleepAfter = d }
 }
+
+func (a answered) End() error { return a.err }
+
+// Rows lists none, so that no session is spread.
+func (sharedMemories) Rows() []checkpoint.Row { return nil }

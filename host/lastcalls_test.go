@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -19,14 +20,14 @@ type restarts struct {
 	*rig
 
 	change    func(*host.Config, *hosttest.Launcher)
-	registry  *driver.MemoryRegistry
+	registry  *registry.Local
 	pool      string
 	lastCalls []byte
 }
 
 func newRestarts(t *testing.T, room int, d *diary) *restarts {
 	t.Helper()
-	r := &restarts{registry: driver.NewMemoryRegistry(room), pool: "ml"}
+	r := &restarts{registry: registry.NewLocal(room), pool: "ml"}
 	r.change = func(c *host.Config, l *hosttest.Launcher) {
 		c.Registry, c.MaxSessions, c.Pools[0].Name = r.registry, room, r.pool
 		d.hooked("close")(c, l)

@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/registry"
 )
 
 func slowSaves(hook, store time.Duration) *keeping {
@@ -43,7 +44,7 @@ func TestStopKeepsWhatSlowAndLargeSavesGive(t *testing.T) {
 		"beyond max_saved":    {sessions: 1, text: strings.Repeat("a", 2<<20)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k, registry := slowSaves(c.hook, c.store), checkpoint.NewLocal(0)
+			k, registry := slowSaves(c.hook, c.store), registry.NewLocal(0)
 			inBubble(t, keptIn(registry, k, func(c *host.Config) { c.SaveWait = 15 * time.Minute }), func(r *rig) {
 				for i := range c.sessions {
 					r.carries(driver.SessionID(fmt.Sprint(i)), c.text, c.text)
@@ -66,7 +67,7 @@ func TestStopKeepsWhatSlowAndLargeSavesGive(t *testing.T) {
 }
 
 func TestStopStoresEachSaveBeforeTheNextHookHasEnded(t *testing.T) {
-	registry := checkpoint.NewLocal(0)
+	registry := registry.NewLocal(0)
 	limit := func(c *host.Config) { c.SaveWait = 5 * time.Minute }
 	inBubble(t, keptIn(registry, slowSaves(10*time.Second, 0), limit), func(r *rig) {
 		for i := range 5 {
@@ -84,7 +85,7 @@ func TestStopStoresEachSaveBeforeTheNextHookHasEnded(t *testing.T) {
 
 func TestSavesOfAStopShareTheirTimeWithTheWaitForJobs(t *testing.T) {
 	limit := func(c *host.Config) { c.SaveWait = 5 * time.Minute }
-	inBubble(t, keptIn(checkpoint.NewLocal(0), slowSaves(time.Second, 0), limit), func(r *rig) {
+	inBubble(t, keptIn(registry.NewLocal(0), slowSaves(time.Second, 0), limit), func(r *rig) {
 		for i := range 300 {
 			r.carries(driver.SessionID(fmt.Sprint(i)), "a", "a")
 		}

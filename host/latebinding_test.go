@@ -10,12 +10,12 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // slowBinds is a registry whose writes of a home take a second, also when their caller has left.
-type slowBinds struct{ *checkpoint.Local }
+type slowBinds struct{ *registry.Local }
 
 func (r slowBinds) BindSession(ctx context.Context, id driver.SessionID, home driver.WorkerID, from uint64) (driver.Session, error) {
 	var record driver.Session
@@ -35,7 +35,7 @@ func (r slowBinds) BindSession(ctx context.Context, id driver.SessionID, home dr
 
 func TestSessionCanBeCopiedAfterACallHasLeftTheWriteOfItsHome(t *testing.T) {
 	change := func(c *host.Config, _ *hosttest.Launcher) {
-		c.Registry = slowBinds{checkpoint.NewLocal(0)}
+		c.Registry = slowBinds{registry.NewLocal(0)}
 	}
 	inBubble(t, change, func(r *rig) {
 		r.launcher.Worker(r.opened(driver.Request{Session: "ann"})).Crash()
@@ -54,7 +54,7 @@ func TestSessionCanBeCopiedAfterACallHasLeftTheWriteOfItsHome(t *testing.T) {
 }
 
 // slowOpens is a registry whose callers learn only after a second that they have opened a session.
-type slowOpens struct{ *checkpoint.Local }
+type slowOpens struct{ *registry.Local }
 
 func (r slowOpens) OpenSession(ctx context.Context, s driver.Session) (driver.Session, error) {
 	record, err := r.Local.OpenSession(ctx, s)
@@ -68,7 +68,7 @@ func TestSessionWhoseFirstCallHasLeftItsOpeningGetsTheOpenHook(t *testing.T) {
 	d := &diary{}
 	change := func(c *host.Config, l *hosttest.Launcher) {
 		d.hooked("open", "restore")(c, l)
-		c.Registry = slowOpens{checkpoint.NewLocal(0)}
+		c.Registry = slowOpens{registry.NewLocal(0)}
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()

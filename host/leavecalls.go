@@ -88,7 +88,7 @@ func (h *Host) closeForNextHost() {
 // keep says why a run outlives this host.
 func (c *Call) keep(g *pool.Grant) driver.Keep {
 	switch {
-	case !c.req.Resumable || !driver.Keeps(g.Worker()):
+	case !c.req.Resumable || !g.Worker().Keeps():
 		return 0
 	case c.req.Named:
 		return driver.KeepNamed
@@ -114,8 +114,8 @@ func (h *Host) leaveResumable(counted bool) {
 
 // expectLoss tells the next host that a call of a pool's tool may have run in this process.
 func (h *Host) expectLoss() {
-	if losses := h.launcherCan.Losses; losses != nil {
-		losses.ExpectLoss()
+	if h.cfg.Launcher != nil {
+		h.cfg.Launcher.ExpectLoss()
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/registry"
 )
 
 // TestMemoryAgainstItsModel lets sessions talk through reloads, sleep, busy homes, upgrades and crashes. Only a
@@ -21,7 +22,7 @@ func TestMemoryAgainstItsModel(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		rapid.Check(struct{ *testing.T }{t}, func(rt *rapid.T) {
-			m := &memoryModel{rt: rt, registry: checkpoint.NewLocal(0), isSync: rapid.Bool().Draw(rt, "sync")}
+			m := &memoryModel{rt: rt, registry: registry.NewLocal(0), isSync: rapid.Bool().Draw(rt, "sync")}
 			m.adapter.hasNoHooks = rapid.Bool().Draw(rt, "no hooks")
 			m.adapter.hasBatchTool = m.adapter.hasNoHooks && rapid.Bool().Draw(rt, "batch tool")
 			m.moveAfter = rapid.SampledFrom([]time.Duration{0, soon}).Draw(rt, "move_after")
@@ -45,7 +46,7 @@ type memoryModel struct {
 
 	rt        *rapid.T
 	adapter   keeping
-	registry  *checkpoint.Local
+	registry  *registry.Local
 	isSync    bool
 	version   int
 	moveAfter time.Duration

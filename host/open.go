@@ -330,16 +330,13 @@ func (c *Call) startOn(ctx context.Context, turn *sessions.Turn, g *pool.Grant) 
 	}
 	g.Started(run)
 	turn.MarkReached(atHome)
-	a := &attempt{call: c, run: run, grant: g, turn: turn, atHome: atHome, span: span}
+	a := &attempt{call: c, run: run, onWorker: run, grant: g, turn: turn, atHome: atHome, span: span}
 	a.countStart()
 	return a, nil
 }
 
 func (c *Call) invocation(g *pool.Grant, turn *sessions.Turn, atHome bool) driver.Invocation {
 	r := c.req
-	if _, ok := g.Worker().(driver.Gatherer); !ok {
-		r = r.Joined()
-	}
 	inv := driver.Invocation{
 		ID: c.id, Tool: r.Tool, Payload: r.Payload, Session: r.Session, Deadline: c.ctx.deadline, Stream: r.Stream, Input: r.Input,
 		Metadata: r.Metadata, Tables: r.Tables, Declared: r.Declared, MorePayload: r.MorePayload, Revocable: g.Revocable(), InPlace: r.InPlace,

@@ -14,7 +14,7 @@ import (
 // restored records a session as a backup does: without an owner.
 func (n *nodes) restored(id driver.SessionID, pool string) {
 	n.Helper()
-	if _, err := n.members["n1"].MemoryRegistry.OpenSession(n.Context(), driver.Session{ID: id, Pool: pool}); err != nil {
+	if _, err := n.members["n1"].Local.OpenSession(n.Context(), driver.Session{ID: id, Pool: pool}); err != nil {
 		n.Fatal(err)
 	}
 }

@@ -78,13 +78,12 @@ func (w *ownerWatchdog) isLost(ctx context.Context) bool {
 // checkCut fails if the call was sent into a cut network. It doesn't wait for a probe, which would delay isLost.
 // Its error lacks the cause calls.ErrCutOff, so a call that may be sent again goes through a third node.
 func (w *ownerWatchdog) checkCut(ctx context.Context) error {
-	peers := w.routes.peersCan.Reacher
-	if peers == nil || w.started.Load() {
+	if w.started.Load() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupPauseFirst)
 	defer cancel()
-	err := peers.Reach(calls.AboutRequestSentAt(ctx, w.sentAt), w.node)
+	err := w.routes.peers.Reach(calls.AboutRequestSentAt(ctx, w.sentAt), w.node)
 	if !errors.Is(err, calls.ErrCutOff) {
 		return nil
 	}
@@ -95,8 +94,7 @@ func (w *ownerWatchdog) checkCut(ctx context.Context) error {
 
 // reaches reports whether another node answers, as far as the peers can tell.
 func (r *routes) reaches(ctx context.Context, node string) bool {
-	p := r.peersCan.Reacher
-	return p == nil || p.Reach(ctx, node) == nil || ctx.Err() != nil
+	return r.peers.Reach(ctx, node) == nil || ctx.Err() != nil
 }
 
 // noteStart records that the node has confirmed the call.

@@ -472,13 +472,17 @@ func twoPools(c *host.Config, l *hosttest.Launcher) {
 	}, tools()[0])}}
 }
 
-type perPool struct{ ml, other *hosttest.Launcher }
+type perPool struct {
+	*hosttest.Launcher
+
+	other *hosttest.Launcher
+}
 
 func (p perPool) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
 	if spec.Pool == "other" {
 		return p.other.Launch(ctx, spec, serve)
 	}
-	return p.ml.Launch(ctx, spec, serve)
+	return p.Launcher.Launch(ctx, spec, serve)
 }
 
 func TestToolIsFoundInTheOnlyPoolThatHasIt(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -29,15 +28,13 @@ type poolTools struct {
 	asks map[driver.WorkerID]int
 }
 
-var _ abilities.WorkerTools[*pool.Config] = (*poolTools)(nil)
-
 // ServeTool implements driver.ToolServer.
 func (t *poolTools) ServeTool(ctx context.Context, from driver.WorkerID, inv driver.Invocation) ([]byte, error) {
 	return t.serve(ctx, t.pool.Config(), from, inv)
 }
 
-// ForWorker returns the server for a worker that begins with a configuration.
-func (t *poolTools) ForWorker(began *pool.Config) driver.ToolServer {
+// forWorker returns the server for a worker that begins with a configuration.
+func (t *poolTools) forWorker(began *pool.Config) driver.ToolServer {
 	if began.Settings.Sandbox == "" {
 		return t
 	}

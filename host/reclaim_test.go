@@ -206,7 +206,7 @@ func (l lagging) Launch(ctx context.Context, spec driver.Spec, serve driver.Tool
 
 type laggingWorker struct{ driver.Worker }
 
-func (w laggingWorker) Start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
+func (w laggingWorker) Start(ctx context.Context, inv driver.Invocation) (driver.Run, error) {
 	run, err := w.Worker.Start(ctx, inv)
 	if err != nil {
 		return nil, err
@@ -221,7 +221,7 @@ func (w laggingWorker) Start(ctx context.Context, inv driver.Invocation) (driver
 }
 
 type laggingRun struct {
-	driver.Running
+	driver.Run
 
 	done chan struct{}
 }

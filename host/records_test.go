@@ -11,11 +11,12 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/registry"
 )
 
 // failing is a registry that refuses, or never answers, whatever concerns processes.
 type failing struct {
-	*driver.MemoryRegistry
+	*registry.Local
 
 	mu     sync.Mutex // guards all below
 	refuse error
@@ -23,7 +24,7 @@ type failing struct {
 	asked  int
 }
 
-func newFailing() *failing { return &failing{MemoryRegistry: driver.NewMemoryRegistry(0)} }
+func newFailing() *failing { return &failing{Local: registry.NewLocal(0)} }
 
 func (f *failing) set(refuse error, hang bool) {
 	f.mu.Lock()
@@ -53,14 +54,14 @@ func (f *failing) ClaimProcess(ctx context.Context, p driver.ProcessRecord) (dri
 	if err := f.ask(ctx); err != nil {
 		return driver.ProcessRecord{}, err
 	}
-	return f.MemoryRegistry.ClaimProcess(ctx, p)
+	return f.Local.ClaimProcess(ctx, p)
 }
 
 func (f *failing) ReleaseProcess(ctx context.Context, worker driver.WorkerID) error {
 	if err := f.ask(ctx); err != nil {
 		return err
 	}
-	return f.MemoryRegistry.ReleaseProcess(ctx, worker)
+	return f.Local.ReleaseProcess(ctx, worker)
 }
 
 func recorded(f *failing) func(*host.Config, *hosttest.Launcher) {
@@ -155,15 +156,15 @@ func TestRegistryThatHangsHoldsUpNoWorkerAndNoCall(t *testing.T) {
 }
 
 func TestRegistryWithoutProcessesIsNotAsked(t *testing.T) {
-	var plain struct{ driver.Registry }
-	plain.Registry = driver.NewMemoryRegistry(0)
+	var plain struct{ registry.Registry }
+	plain.Registry = registry.NewLocal(0)
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Registry = plain }, func(r *rig) {
 		r.must(driver.Request{Tool: "echo"})
 	})
 }
 
 func TestRecordsOfAnEarlierHostAreTakenBackAndNobodyElses(t *testing.T) {
-	r := driver.NewMemoryRegistry(0)
+	r := registry.NewLocal(0)
 	for _, p := range []driver.ProcessRecord{{Worker: "gone", Node: "n1"}, {Worker: "theirs", Node: "n2"}} {
 		if _, err := r.ClaimProcess(t.Context(), p); err != nil {
 			t.Fatal(err)

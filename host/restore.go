@@ -11,13 +11,11 @@ import (
 
 // reattachWorkers gives the workers of an earlier host seats in their pools, and returns the ids of the seated workers.
 func (h *Host) reattachWorkers(ctx context.Context) []driver.WorkerID {
-	if h.launcherCan.Reattacher == nil {
+	if h.cfg.Launcher == nil {
 		return nil
 	}
-	survivors := h.launcherCan.Reattacher.Survivors()
-	if losses := h.launcherCan.Losses; losses != nil {
-		h.callIDs.ExpectSurvivors(len(survivors), losses.LastLoss())
-	}
+	survivors := h.cfg.Launcher.Survivors()
+	h.callIDs.ExpectSurvivors(len(survivors), h.cfg.Launcher.LastLoss())
 	return h.sessions.SeatSurvivors(ctx, survivors)
 }
 

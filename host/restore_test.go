@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -299,7 +300,7 @@ func TestLeaveGivesUpWorkersThatAreStarting(t *testing.T) {
 }
 
 // unreadable is a registry that can't be read.
-type unreadable struct{ *driver.MemoryRegistry }
+type unreadable struct{ *registry.Local }
 
 func (unreadable) Sessions(context.Context) ([]driver.Session, error) {
 	return nil, errdefs.New(errdefs.Internal, "the log is torn")
@@ -310,7 +311,7 @@ func TestHostThatCannotReadTheRegistryEndsAndKeepsSurvivors(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
 		r.ready()
-		next := r.restart(s, func(c *host.Config, _ *hosttest.Launcher) { c.Registry = unreadable{s.MemoryRegistry} })
+		next := r.restart(s, func(c *host.Config, _ *hosttest.Launcher) { c.Registry = unreadable{s.Local} })
 		synctest.Wait()
 		r.wantReason(next.stop(), errdefs.Internal)
 		if err := next.Ready(r.Context()); err == nil {

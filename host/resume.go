@@ -24,19 +24,19 @@ func (h *Host) takeResumed(r callids.Resumed) (begin func(context.Context) (call
 
 // beginResumed connects the attempt with its run. If that fails it kills the worker, since nothing
 // else could stop the call.
-func (a *attempt) beginResumed(ctx context.Context, reopen func(context.Context) (driver.Running, error)) error {
+func (a *attempt) beginResumed(ctx context.Context, reopen func(context.Context) (driver.Run, error)) error {
 	c, h := a.call, a.call.host
 	c.countArrival()
 	a.countStart()
 	c.attempt.Store(a)
 	run, err := reopen(context.WithoutCancel(ctx))
 	if err != nil {
-		h.sessions.KillFor(a.grant.Member(), "a call of the last host can't go on there")
+		a.grant.Pool().KillFor(a.grant.Member(), "a call of the last host can't go on there")
 		a.release()
 		c.end(err)
 		return c.locate(calls.HasBegun(err))
 	}
-	a.run = run
+	a.run, a.onWorker = run, run
 	h.life.Go(func() { a.watch(ctx) })
 	return nil
 }

@@ -2,13 +2,11 @@ package host
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -18,7 +16,6 @@ type routes struct {
 	host           *Host
 	owners         *sessions.Owners
 	peers          driver.Peers
-	peersCan       abilities.Peers
 	nextOffer      atomic.Uint64  // rotates among nodes that offer the same tool
 	forwardedCalls atomic.Uint64  // calls that other nodes have started
 	ownersChanged  callids.Signal // this node has got or lost sessions
@@ -29,16 +26,11 @@ func newRoutes(h *Host, o *sessions.Owners) *routes {
 	if o == nil {
 		return nil
 	}
-	return &routes{host: h, owners: o, peers: h.cfg.Peers, peersCan: abilities.OfPeers(h.cfg.Peers)}
+	return &routes{host: h, owners: o, peers: h.cfg.Peers}
 }
 
-// serves reports whether another node may own sessions. If the registry can't tell, a node serves while it offers tools.
-func (r *routes) serves(node string) bool {
-	if nodes := r.host.registryCan.Nodes; nodes != nil {
-		return nodes.Serves(node)
-	}
-	return slices.ContainsFunc(r.host.catalog.All(), func(t driver.NodeTool) bool { return t.Node == node })
-}
+// serves reports whether another node may own sessions.
+func (r *routes) serves(node string) bool { return r.host.cfg.Registry.Serves(node) }
 
 // isElsewhere reports whether the registry has another node as a session's owner.
 func (r *routes) isElsewhere(ctx context.Context, id driver.SessionID) bool {

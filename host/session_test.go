@@ -14,19 +14,20 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // spy is a registry that counts what it's asked, and fails when told to.
 type spy struct {
-	*driver.MemoryRegistry
+	*registry.Local
 
 	mu    sync.Mutex // guards all below
 	asked map[string]int
 	fail  error
 }
 
-func newSpy() *spy { return &spy{MemoryRegistry: driver.NewMemoryRegistry(0), asked: map[string]int{}} }
+func newSpy() *spy { return &spy{Local: registry.NewLocal(0), asked: map[string]int{}} }
 
 func (s *spy) note(what string) error {
 	s.mu.Lock()
@@ -53,28 +54,28 @@ func (s *spy) OpenSession(ctx context.Context, x driver.Session) (driver.Session
 	if err := s.note("open"); err != nil {
 		return driver.Session{}, err
 	}
-	return s.MemoryRegistry.OpenSession(ctx, x)
+	return s.Local.OpenSession(ctx, x)
 }
 
 func (s *spy) Session(ctx context.Context, id driver.SessionID) (driver.Session, error) {
 	if err := s.note("read"); err != nil {
 		return driver.Session{}, err
 	}
-	return s.MemoryRegistry.Session(ctx, id)
+	return s.Local.Session(ctx, id)
 }
 
 func (s *spy) BindSession(ctx context.Context, id driver.SessionID, w driver.WorkerID, from uint64) (driver.Session, error) {
 	if err := s.note("bind"); err != nil {
 		return driver.Session{}, err
 	}
-	return s.MemoryRegistry.BindSession(ctx, id, w, from)
+	return s.Local.BindSession(ctx, id, w, from)
 }
 
 func (s *spy) CloseSession(ctx context.Context, id driver.SessionID, expired bool) error {
 	if err := s.note("close"); err != nil {
 		return err
 	}
-	return s.MemoryRegistry.CloseSession(ctx, id, expired)
+	return s.Local.CloseSession(ctx, id, expired)
 }
 
 func withRegistry(s *spy) func(*host.Config, *hosttest.Launcher) {
@@ -110,7 +111,7 @@ func TestSessionIsOpenedByItsFirstCallAndThenCostsNothing(t *testing.T) {
 }
 
 // restoredFirst is a registry in which a session is restored, without a home, just before a call opens it.
-type restoredFirst struct{ driver.Registry }
+type restoredFirst struct{ registry.Registry }
 
 func (r restoredFirst) OpenSession(ctx context.Context, s driver.Session) (driver.Session, error) {
 	s.Home = ""
@@ -388,7 +389,7 @@ func TestSessionThatTheRegistryKnowsIsTakenOver(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
 		r.must(driver.Request{Tool: "echo"})
-		_, err := s.MemoryRegistry.OpenSession(t.Context(), driver.Session{ID: "s", Pool: "ml", Home: "gone-1", TTL: time.Hour})
+		_, err := s.Local.OpenSession(t.Context(), driver.Session{ID: "s", Pool: "ml", Home: "gone-1", TTL: time.Hour})
 		if err != nil {
 			r.Fatal(err)
 		}
@@ -403,14 +404,14 @@ func TestSessionThatTheRegistryKnowsIsTakenOver(t *testing.T) {
 
 func TestMemoryRegistryKeepsTheContract(t *testing.T) {
 	t.Parallel()
-	hosttest.TestRegistry(t, func(*testing.T) driver.Registry { return driver.NewMemoryRegistry(0) })
-	hosttest.TestStateRegistry(t, func(*testing.T) hosttest.SessionsWithState { return driver.NewMemoryRegistry(0) })
-	hosttest.TestProcessRegistry(t, func(*testing.T) driver.ProcessRegistry { return driver.NewMemoryRegistry(0) })
+	hosttest.TestRegistry(t, func(*testing.T) driver.Registry { return registry.NewLocal(0) })
+	hosttest.TestStateRegistry(t, func(*testing.T) hosttest.SessionsWithState { return registry.NewLocal(0) })
+	hosttest.TestProcessRegistry(t, func(*testing.T) driver.ProcessRegistry { return registry.NewLocal(0) })
 }
 
 func TestMemoryRegistryForgetsTheOldestThatExpired(t *testing.T) {
 	t.Parallel()
-	r := driver.NewMemoryRegistry(2)
+	r := registry.NewLocal(2)
 	for _, id := range []driver.SessionID{"a", "b", "c"} {
 		if _, err := r.OpenSession(t.Context(), driver.Session{ID: id}); err != nil {
 			t.Fatal(err)
@@ -428,7 +429,7 @@ func TestMemoryRegistryForgetsTheOldestThatExpired(t *testing.T) {
 
 func TestMemoryRegistryRefusesMoreThanItsLimit(t *testing.T) {
 	t.Parallel()
-	r := driver.NewMemoryRegistry(1)
+	r := registry.NewLocal(1)
 	if _, err := r.OpenSession(t.Context(), driver.Session{ID: "a"}); err != nil {
 		t.Fatal(err)
 	}

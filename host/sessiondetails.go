@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // useWait is how long another node may take to say how its session is used.
@@ -28,10 +27,8 @@ func (h *Host) SessionDetails(ctx context.Context, id driver.SessionID) (Session
 		return SessionDetails{}, err
 	}
 	d := SessionDetails{SessionStatus: h.sessionStatus(record)}
-	if r := h.registryCan.States; r != nil {
-		if d.State, err = r.State(ctx, id); err != nil {
-			return SessionDetails{}, err
-		}
+	if d.State, err = h.cfg.Registry.State(ctx, id); err != nil {
+		return SessionDetails{}, err
 	}
 	use, err := h.useOf(ctx, d.SessionStatus)
 	if err != nil {
@@ -51,13 +48,9 @@ func (h *Host) useOf(ctx context.Context, s SessionStatus) (driver.SessionUse, e
 	if !s.Away {
 		return h.sessions.UseOf(ctx, s.ID)
 	}
-	peers := h.routes.peersCan.Observer
-	if peers == nil {
-		return driver.SessionUse{}, errdefs.New(errdefs.Unimplemented, "other nodes can't be asked about their sessions")
-	}
 	ctx, cancel := context.WithTimeout(ctx, useWait)
 	defer cancel()
-	return peers.SessionUse(ctx, s.Node, s.ID)
+	return h.routes.peers.SessionUse(ctx, s.Node, s.ID)
 }
 
 // SessionUse says how a session of this node is used. It may have to ask the store of jobs. Errors:

@@ -7,12 +7,13 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestSessionShowsItsCallsItsLastUseAndItsState(t *testing.T) {
 	change := func(c *host.Config, _ *hosttest.Launcher) {
-		c.Registry, c.Pools[0].SessionTTL = driver.NewMemoryRegistry(0), time.Minute
+		c.Registry, c.Pools[0].SessionTTL = registry.NewLocal(0), time.Minute
 	}
 	inBubble(t, change, func(r *rig) {
 		details := func() host.SessionDetails {

@@ -27,7 +27,7 @@ type holding struct {
 
 // heldRun ends as revoked when its channel is closed.
 type heldRun struct {
-	driver.Running
+	driver.Run
 	recalled chan struct{}
 }
 
@@ -47,7 +47,7 @@ func (h *holding) Launch(ctx context.Context, spec driver.Spec, serve driver.Too
 func (*holding) CanRevoke() bool      { return true }
 func (*holding) RunsWantedCall() bool { return false }
 
-func (h *holding) Start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
+func (h *holding) Start(ctx context.Context, inv driver.Invocation) (driver.Run, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.stalled || !inv.Revocable {

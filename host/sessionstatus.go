@@ -66,8 +66,8 @@ func (h *Host) SessionPage(ctx context.Context, q replicated.SessionQuery) ([]Se
 }
 
 func (h *Host) findSessions(ctx context.Context, q replicated.SessionQuery) ([]driver.Session, replicated.SessionCounts, error) {
-	if r := h.registryCan.Pages; r != nil && q.Limit > 0 {
-		return r.SessionPage(ctx, q)
+	if q.Limit > 0 {
+		return h.cfg.Registry.SessionPage(ctx, q)
 	}
 	all, err := h.cfg.Registry.Sessions(ctx)
 	page, counts := replicated.SelectPage(all, q, func(s driver.Session) (id, pool string) { return string(s.ID), s.Pool })
@@ -93,8 +93,7 @@ func (h *Host) sessionStatus(r driver.Session) SessionStatus {
 
 // isUnavailable reports whether an entry of a record's Nodes names no node that is up.
 func (h *Host) isUnavailable(node string) bool {
-	nodes := h.registryCan.Nodes
-	return node == checkpoint.NoNode || (nodes != nil && h.routes != nil && !nodes.Serves(node))
+	return node == checkpoint.NoNode || (h.routes != nil && !h.cfg.Registry.Serves(node))
 }
 
 // MemoryStats has the figures of this node's sessions that use their memory. It's for the metrics of this module.

@@ -8,12 +8,13 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // lateWrites commits a write after a delay even if its caller has left, as Raft does.
 type lateWrites struct {
-	*driver.MemoryRegistry
+	*registry.Local
 
 	delay time.Duration
 }
@@ -21,7 +22,7 @@ type lateWrites struct {
 func (l lateWrites) SetState(ctx context.Context, id driver.SessionID, epoch uint64, changes ...driver.StateChange) (version uint64, err error) {
 	committed := make(chan uint64, 1)
 	time.AfterFunc(l.delay, func() {
-		version, _ := l.MemoryRegistry.SetState(context.WithoutCancel(ctx), id, epoch, changes...)
+		version, _ := l.Local.SetState(context.WithoutCancel(ctx), id, epoch, changes...)
 		committed <- version
 	})
 	select {
@@ -35,7 +36,7 @@ func (l lateWrites) SetState(ctx context.Context, id driver.SessionID, epoch uin
 func withLateWrites(delay time.Duration) func(*host.Config, *hosttest.Launcher) {
 	return func(cfg *host.Config, l *hosttest.Launcher) {
 		carrying(cfg, l)
-		cfg.Registry = lateWrites{driver.NewMemoryRegistry(0), delay}
+		cfg.Registry = lateWrites{registry.NewLocal(0), delay}
 		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "abandon"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 			go func() { _, _ = c.Host(ctx, "snakepit.state.set", c.Payload) }()
 			<-ctx.Done()

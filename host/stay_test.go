@@ -11,7 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -56,7 +56,7 @@ func TestOldWorkerStaysForASessionWhoseSaveHookFails(t *testing.T) {
 	for name, end := range ends {
 		t.Run(name, func(t *testing.T) {
 			var isMended atomic.Bool
-			inBubble(t, keptIn(checkpoint.NewLocal(0), failingSave(&isMended)), func(r *rig) {
+			inBubble(t, keptIn(registry.NewLocal(0), failingSave(&isMended)), func(r *rig) {
 				r.carries("bad", "a", "a")
 				r.carries("good", "a", "a")
 				old := r.homeOf("bad")
@@ -83,7 +83,7 @@ func TestOldWorkerStaysForASessionWhoseSaveHookFails(t *testing.T) {
 func TestRecycledWorkersStayForFailingSaveHooksAndDoNotPileUp(t *testing.T) {
 	var isMended atomic.Bool
 	recycle := func(c *host.Config) { c.Pools[0].Recycle.MaxAge = time.Minute }
-	inBubble(t, keptIn(checkpoint.NewLocal(0), failingSave(&isMended), recycle), func(r *rig) {
+	inBubble(t, keptIn(registry.NewLocal(0), failingSave(&isMended), recycle), func(r *rig) {
 		r.carries("bad", "a", "a")
 		old := r.homeOf("bad")
 		time.Sleep(time.Hour / 2)
@@ -107,7 +107,7 @@ func TestWorkerOfAPoolThatIsScaledDownStaysForAFailingSaveHook(t *testing.T) {
 		}
 		return nil
 	}}
-	inBubble(t, keptIn(checkpoint.NewLocal(0), k, func(c *host.Config) { c.Pools[0].Size = 2 }), func(r *rig) {
+	inBubble(t, keptIn(registry.NewLocal(0), k, func(c *host.Config) { c.Pools[0].Size = 2 }), func(r *rig) {
 		r.ready()
 		r.carries("ann", "a", "a")
 		r.carries("bob", "b", "b")
@@ -126,7 +126,7 @@ func TestWorkerOfAPoolThatIsScaledDownStaysForAFailingSaveHook(t *testing.T) {
 }
 
 func TestDrainAndNewConfigurationSayThatAWorkerStays(t *testing.T) {
-	inBubble(t, keptIn(checkpoint.NewLocal(0), failingSave(new(atomic.Bool))), func(r *rig) {
+	inBubble(t, keptIn(registry.NewLocal(0), failingSave(new(atomic.Bool))), func(r *rig) {
 		r.carries("bad", "a", "a")
 		r.wantReason(r.DrainWorker(r.Context(), r.homeOf("bad")), errdefs.Conflict)
 		conf := pool.Config{Name: "ml", Command: driver.Command{Path: "fake", Adapter: "next.py"}, Size: 1}
@@ -140,7 +140,7 @@ func TestDrainAndNewConfigurationSayThatAWorkerStays(t *testing.T) {
 
 func TestReloadWithMoveWithoutSaveNamesTheSessionsThatLoseTheirBytes(t *testing.T) {
 	waive := func(c *host.Config) { c.MoveWithoutSave = true }
-	inBubble(t, keptIn(checkpoint.NewLocal(0), failingSave(new(atomic.Bool)), waive), func(r *rig) {
+	inBubble(t, keptIn(registry.NewLocal(0), failingSave(new(atomic.Bool)), waive), func(r *rig) {
 		r.carries("bad", "a", "a")
 		var warning string
 		err := r.Reload(r.Context(), "ml", host.ReloadOptions{Progress: func(step pool.ReloadProgress) { warning = step.Warning }})
@@ -173,7 +173,7 @@ func TestWorkerWithTheOnlyGPUStaysInServiceIfASaveHookFails(t *testing.T) {
 }
 
 func TestStopKeepsWhatTheSaveHookGivesForASessionWhoseCallIsCutShort(t *testing.T) {
-	k, registry := &keeping{}, checkpoint.NewLocal(0)
+	k, registry := &keeping{}, registry.NewLocal(0)
 	inBubble(t, keptIn(registry, k, func(c *host.Config) { c.ShutdownTimeout = time.Second }), func(r *rig) {
 		r.carries("idle", "a", "a")
 		r.carries("busy", "b", "b")

@@ -6,7 +6,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/calls"
-	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -112,15 +111,13 @@ func (r *routes) mayTryNextNode(c *Call, err error) bool {
 
 // lacksDisk reports whether this node's registry takes no new sessions.
 func (r *routes) lacksDisk() bool {
-	disk := r.host.registryCan.Disk
-	return disk != nil && disk.DiskTrouble() != nil
+	return r.host.cfg.Registry.DiskTrouble() != nil
 }
 
 // hasDrain reports whether an operator drains this node.
 func (r *routes) hasDrain() bool {
 	self, _ := r.owners.Self()
-	registry := r.host.registryCan.Records
-	return registry != nil && replicated.HasDrain(registry.Records(), self.Node)
+	return r.host.cfg.Registry.HasDrain(self.Node)
 }
 
 // opensNoSessions reports whether the registry would refuse this node a new session: its disk is full, it's drained, or

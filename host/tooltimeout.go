@@ -28,7 +28,7 @@ func (a *attempt) awaitEnd(ctx context.Context) *errdefs.Error {
 
 // awaitTimeout is awaitEnd for a tool with a timeout of its own.
 func (a *attempt) awaitTimeout(ctx context.Context, timeout time.Duration) *errdefs.Error {
-	timer := time.NewTimer(a.grant.TimeLeft(a.run, timeout+toolTimeoutMargin, 0))
+	timer := time.NewTimer(a.grant.TimeLeft(a.onWorker, timeout+toolTimeoutMargin, 0))
 	defer timer.Stop()
 	for {
 		cause := a.awaitOr(ctx, timer.C)
@@ -37,7 +37,7 @@ func (a *attempt) awaitTimeout(ctx context.Context, timeout time.Duration) *errd
 		}
 		// A call that had to wait for its slot in the worker began later.
 		ran, _ := a.grant.SlotTime(a.began, a.call.host.clock(), a.call.host.epoch)
-		left := a.grant.TimeLeft(a.run, timeout+toolTimeoutMargin, ran)
+		left := a.grant.TimeLeft(a.onWorker, timeout+toolTimeoutMargin, ran)
 		if left <= 0 {
 			return toolOverran(timeout)
 		}

@@ -26,6 +26,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -128,11 +129,15 @@ type week struct {
 func newWeek(t *testing.T, maxSessions int, ttl time.Duration) *week {
 	t.Helper()
 	w := &week{workers: newStoringLauncher(), dir: t.TempDir(), maxSessions: maxSessions, ttl: ttl, gap: 2 * ttl / time.Duration(maxSessions)}
-	registry, command := checkpoint.NewLocal(maxSessions), driver.Command{Path: "fake", Adapter: "fake.py"}
+	registry, command := registry.NewLocal(maxSessions), driver.Command{Path: "fake", Adapter: "fake.py"}
+	rarely := pool.Heartbeat{Interval: 24 * time.Hour} // A week of probes would take minutes.
 	h, err := host.New(host.Config{
 		Launcher: w.workers, Registry: registry, SessionTTL: ttl, MaxSessions: maxSessions,
 		MaxCallIDs: 2 * (int(resultTTL/cmp.Or(w.gap, resultTTL)) + regulars*int(resultTTL/time.Minute)),
-		Pools:      []pool.Config{{Name: "async", Command: command}, {Name: "sync", Command: command, Memory: checkpoint.Settings{Sync: true}}},
+		Pools: []pool.Config{
+			{Name: "async", Command: command, Heartbeat: rarely},
+			{Name: "sync", Command: command, Heartbeat: rarely, Memory: checkpoint.Settings{Sync: true}},
+		},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -168,7 +168,7 @@ func (w storingWorker) Description() driver.Description {
 	return d
 }
 
-func (w storingWorker) Start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
+func (w storingWorker) Start(ctx context.Context, inv driver.Invocation) (driver.Run, error) {
 	if inv.Tool == checkpoint.LoadTool || !strings.HasPrefix(inv.Tool, checkpoint.ToolPrefix) {
 		return w.Worker.Start(ctx, inv)
 	}

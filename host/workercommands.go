@@ -32,29 +32,29 @@ func (h *Host) DrainWorker(ctx context.Context, id driver.WorkerID) error {
 
 // KillWorker ends a worker at once, with its calls; its seat gets another worker. Errors:
 // worker_not_found; conflict when the worker isn't in service.
-func (h *Host) KillWorker(ctx context.Context, id driver.WorkerID) error {
+func (h *Host) KillWorker(_ context.Context, id driver.WorkerID) error {
 	m := h.pools.Member(id)
 	if m == nil {
 		return workerNotFound(id)
 	}
-	if !m.Pool().Kill(ctx, m, errdefs.New(errdefs.WorkerCrashed, "an operator killed the worker")) {
+	if !m.Pool().Kill(m, errdefs.New(errdefs.WorkerCrashed, "an operator killed the worker")) {
 		return h.atWorker(errdefs.New(errdefs.Conflict, "the worker isn't in service"), m)
 	}
 	return nil
 }
 
 // Stacks tells what a worker's threads do, once or sampled for up to 5 s. Errors: worker_not_found;
-// conflict when the worker isn't in service; those of driver.Inspector.
+// conflict when the worker isn't in service; those of driver.Supervised.Stacks.
 func (h *Host) Stacks(ctx context.Context, id driver.WorkerID, sample time.Duration) ([]driver.Stack, error) {
 	m := h.pools.Member(id)
 	if m == nil {
 		return nil, workerNotFound(id)
 	}
-	inspector, ok := m.Worker().(driver.Inspector)
-	if !ok {
+	worker := m.Worker()
+	if worker == nil {
 		return nil, h.atWorker(errdefs.New(errdefs.Conflict, "the worker isn't in service"), m)
 	}
-	all, err := inspector.Stacks(ctx, min(sample, 5*time.Second))
+	all, err := worker.Stacks(ctx, min(sample, 5*time.Second))
 	if err != nil {
 		return nil, h.atWorker(err, m)
 	}

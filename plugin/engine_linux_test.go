@@ -286,17 +286,13 @@ func TestProbesAreAnsweredWhateverTheToolsDoInPython(t *testing.T) {
 // pool would set here.
 func probeWhile(t *testing.T, w driver.Worker, runs []driver.Running) {
 	t.Helper()
-	p, ok := w.(driver.Prober)
-	if !ok {
-		t.Fatal("a worker can't be probed")
-	}
 	var worst, busy time.Duration
 	n := 0
 	for _, r := range runs {
 		for open := true; open; n++ {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			begun := time.Now()
-			b, err := p.Probe(ctx)
+			b, err := w.Probe(ctx)
 			cancel()
 			if err != nil {
 				t.Fatalf("probe %d: %v", n, err)
@@ -321,11 +317,10 @@ func probeWhile(t *testing.T, w driver.Worker, runs []driver.Running) {
 func TestStoppedWorkerOwesNoAnswer(t *testing.T) {
 	t.Parallel()
 	w := start(t, dangerous)
-	p, _ := w.(driver.Prober)
 	probe := func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
-		_, err := p.Probe(ctx)
+		_, err := w.Probe(ctx)
 		return err
 	}
 	if err := probe(); err != nil {

@@ -37,11 +37,7 @@ func TestFencesOfAWorkerOutliveItsHost(t *testing.T) {
 				t.Fatal(err)
 			}
 			epochs(t, w, 5, -4)
-			leaver, ok := w.(driver.Leaver)
-			if !ok {
-				t.Fatalf("a %T can't be left", w)
-			}
-			leaver.Leave()
+			w.Leave()
 			if err := s.now.Leave(time.Minute); err != nil {
 				t.Error(err)
 			}

@@ -441,11 +441,7 @@ func TestLeftForkserverEndsAndItsWorkersGoOn(t *testing.T) {
 	go func() { ran <- l.Run(ctx) }()
 	w := launchAs(t, l, h, "default-1")
 	server := forkserverOf(t, w)
-	leaver, ok := w.(driver.Leaver)
-	if !ok {
-		t.Fatal("the worker can't be left")
-	}
-	leaver.Leave()
+	w.Leave()
 	if err := l.Leave(patience); err != nil {
 		t.Fatal(err)
 	}

@@ -367,7 +367,7 @@ func (fs *forkservers) discardOf(spec driver.Spec) {
 	}
 }
 
-// ReleasePool implements driver.PoolReleaser. It ends the pool's forkserver.
+// ReleasePool implements driver.Launcher. It ends the pool's forkserver.
 func (l *Launcher) ReleasePool(pool string) {
 	l.forkservers.discardOf(driver.Spec{Pool: pool, Generation: math.MaxUint64})
 }

@@ -63,7 +63,7 @@ func TestEachWorkerHasItsOwnGPUsUntilItDies(t *testing.T) {
 		!strings.Contains(err.Error(), "w-1 has cuda:GPU-aaaaaaaa") {
 		t.Errorf("a third worker: %v", err)
 	}
-	first.(driver.Killer).Kill(nil) //nolint:errcheck,forcetypeassert // it's ours
+	first.Kill(nil) //nolint:errcheck,forcetypeassert // it's ours
 	<-first.Done()
 	if got := devicesOf(launch(t, l, h, "w-4")); got != "GPU-aaaaaaaa,GPU-bbbbbbbb" {
 		t.Errorf("the next worker has %s", got)
@@ -102,7 +102,7 @@ func TestSurvivorKeepsItsGPUs(t *testing.T) {
 		t.Errorf("beside the survivor, a worker has %s", got)
 	}
 	w := reattach(t, l, h)
-	if d, ok := w.(driver.DeviceHolder); !ok || !slices.Equal(d.Devices(), []string{"cuda:GPU-aaaaaaaa"}) {
+	if !slices.Equal(w.Devices(), []string{"cuda:GPU-aaaaaaaa"}) {
 		t.Error("the survivor doesn't tell which device it has")
 	}
 	if err := w.Stop(t.Context()); err != nil {

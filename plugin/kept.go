@@ -17,8 +17,6 @@ type kept struct {
 	since time.Time
 }
 
-var _ driver.Keeper = (*worker)(nil)
-
 // keptOf converts a worker's list of kept calls, and returns nil for a worker that keeps no calls. If
 // it has to leave a call out, it sets since to now.
 func keptOf(r *snakepitv1.KeptCalls, now time.Time) *kept {

@@ -128,9 +128,7 @@ type Launcher struct {
 }
 
 var (
-	_ driver.Launcher     = (*Launcher)(nil)
-	_ driver.PoolReleaser = (*Launcher)(nil)
-	_ driver.Reattacher   = (*Launcher)(nil)
+	_ driver.Launcher = (*Launcher)(nil)
 )
 
 // NewLauncher returns a launcher that can launch while its Run runs.

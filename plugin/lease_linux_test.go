@@ -123,25 +123,21 @@ func TestAPinnedWorkerIsFrozenWithTheLeaseAndAFreeOneIsNot(t *testing.T) {
 	t.Parallel()
 	l := launcher(t)
 	dir := t.TempDir()
-	begin := func(name string) (driver.Pinner, string) {
+	begin := func(name string) (driver.Worker, string) {
 		w, err := l.Launch(t.Context(), tickingSpec(t, driver.WorkerID(name)), noTools{})
 		if err != nil {
 			t.Fatal(err)
-		}
-		p, ok := w.(driver.Pinner)
-		if !ok {
-			t.Fatalf("%T can't be pinned", w)
 		}
 		path := filepath.Join(dir, name)
 		if _, err := answer(t, w, driver.Invocation{Tool: "start", Payload: arguments(t, map[string]any{"path": path})}); err != nil {
 			t.Fatal(err)
 		}
 		awaitTick(t, path, 0)
-		return p, path
+		return w, path
 	}
 	pinned, stops := begin("pinned")
 	free, goesOn := begin("free")
-	for _, p := range []driver.Pinner{pinned, pinned, free} {
+	for _, p := range []driver.Worker{pinned, pinned, free} {
 		if !p.Pin() {
 			t.Fatal("a worker can't be pinned under the lease")
 		}

@@ -4,8 +4,6 @@ import (
 	"os"
 	"sync"
 	"time"
-
-	"github.com/snakepit-go/snakepit/host/driver"
 )
 
 // losses records when a worker last ended. It uses the modification time of an empty file, because that
@@ -17,8 +15,6 @@ type losses struct {
 	mu   sync.Mutex // guards last, and is held while the file is changed
 	last time.Time
 }
-
-var _ driver.LossRecorder = (*Launcher)(nil)
 
 // open reads the file. The parameter recorded says that the ledger has every worker of the last host;
 // otherwise the file's time isn't trusted.
@@ -47,14 +43,14 @@ func (l *losses) write(at time.Time) {
 	}
 }
 
-// LastLoss implements driver.LossRecorder.
+// LastLoss implements driver.Launcher.
 func (l *Launcher) LastLoss() time.Time {
 	l.records.losses.mu.Lock()
 	defer l.records.losses.mu.Unlock()
 	return l.records.losses.last
 }
 
-// ExpectLoss implements driver.LossRecorder.
+// ExpectLoss implements driver.Launcher.
 func (l *Launcher) ExpectLoss() {
 	_ = os.Remove(l.records.losses.path) // it may be gone already
 }

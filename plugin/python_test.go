@@ -370,11 +370,7 @@ func TestDeathsInACallAreToldWithTheExit(t *testing.T) {
 func TestKillNamesItsCause(t *testing.T) {
 	t.Parallel()
 	w := start(t, echo)
-	k, ok := w.(driver.Killer)
-	if !ok {
-		t.Fatal("a worker can't be killed")
-	}
-	k.Kill(errors.New("it ignored a cancel"))
+	w.Kill(errors.New("it ignored a cancel"))
 	<-w.Done()
 	if err := w.Err(); err == nil || !strings.Contains(err.Error(), "it ignored a cancel") {
 		t.Errorf("Err = %v, want the cause of the kill", err)

@@ -21,7 +21,6 @@ type running struct {
 
 var (
 	_ driver.Running   = (*running)(nil)
-	_ driver.Ender     = (*running)(nil)
 	_ checkpoint.Asker = (*running)(nil)
 )
 
@@ -66,7 +65,7 @@ func (r *running) Cancel(cause error) {
 	r.call.Cancel(cause)
 }
 
-// End implements driver.Ender.
+// End implements driver.Run.
 func (r *running) End() error {
 	err := r.call.End()
 	if errors.Is(err, lane.ErrRevoked) {

@@ -25,13 +25,11 @@ const (
 	answerTime = time.Second
 )
 
-var _ driver.Inspector = (*worker)(nil)
-
 func makeStackFile(dir string) {
 	_ = os.WriteFile(filepath.Join(dir, stackFile), nil, 0o600) // without it the worker says that it has no stacks
 }
 
-// Stacks implements driver.Inspector. It asks over the lane first and by the signal only then, because
+// Stacks implements driver.Worker. It asks over the lane first and by the signal only then, because
 // faulthandler reads other threads' frames without a lock, which is safe only while they stand still.
 func (w *worker) Stacks(ctx context.Context, sample time.Duration) ([]driver.Stack, error) {
 	if !w.hasStacks {

@@ -157,7 +157,7 @@ func (h testHost) work(l *Launcher, id driver.WorkerID) driver.Worker {
 // freeze pins the workers and lets the lease end, and returns once they're frozen.
 func freeze(l *Launcher, workers []driver.Worker) error {
 	for _, w := range workers {
-		if p, ok := w.(driver.Pinner); !ok || !p.Pin() {
+		if !w.Pin() {
 			return errors.New("a worker can't be pinned")
 		}
 	}
@@ -175,7 +175,7 @@ func freeze(l *Launcher, workers []driver.Worker) error {
 func isPaused(w driver.Worker) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 	defer cancel()
-	_, err := w.(driver.Prober).Probe(ctx) //nolint:errcheck,forcetypeassert // it's ours
+	_, err := w.Probe(ctx) //nolint:errcheck,forcetypeassert // it's ours
 	return errors.Is(err, driver.ErrPaused)
 }
 

@@ -2,12 +2,6 @@ package plugin
 
 import (
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/abilities"
-)
-
-var (
-	_ abilities.Recaller   = (*worker)(nil)
-	_ abilities.WaitingRun = (*running)(nil)
 )
 
 // markAfter gives lane.Config.MarkAfter: how many calls must be open before a further call may have

@@ -72,17 +72,7 @@ type worker struct {
 }
 
 var (
-	_ driver.Worker   = (*worker)(nil)
-	_ driver.Killer   = (*worker)(nil)
-	_ driver.Weigher  = (*worker)(nil)
-	_ driver.Leaver   = (*worker)(nil)
-	_ driver.Prober   = (*worker)(nil)
-	_ driver.Revoker  = (*worker)(nil)
-	_ driver.Gatherer = (*worker)(nil)
-	_ driver.Freezer  = (*worker)(nil)
-	_ driver.Pinner   = (*worker)(nil)
-
-	_ driver.DeviceHolder = (*worker)(nil)
+	_ driver.Worker = (*worker)(nil)
 )
 
 // worker opens the lane and hands the process over to the worker's own goroutine.
@@ -137,7 +127,7 @@ func (w *worker) Err() error {
 }
 
 // Start implements driver.Worker.
-func (w *worker) Start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
+func (w *worker) Start(ctx context.Context, inv driver.Invocation) (driver.Run, error) {
 	req := invocation.Request(inv, time.Now())
 	w.noteTool(inv.Tool)
 	if inv.Session != "" && !inv.Local && w.mark != nil {
@@ -162,13 +152,10 @@ func (w *worker) Start(ctx context.Context, inv driver.Invocation) (driver.Runni
 // CanRevoke implements driver.Revoker.
 func (w *worker) CanRevoke() bool { return w.lane.CanRevoke() }
 
-// Gathers implements driver.Gatherer.
-func (w *worker) Gathers() {}
-
-// Pin implements driver.Pinner.
+// Pin implements driver.Worker.
 func (w *worker) Pin() bool { return w.mark == nil || w.mark.Enter() }
 
-// Unpin implements driver.Pinner.
+// Unpin implements driver.Worker.
 func (w *worker) Unpin() {
 	if w.mark != nil {
 		w.mark.Leave()
@@ -198,7 +185,7 @@ func (w *worker) Stop(ctx context.Context) error {
 	}
 }
 
-// Leave implements driver.Leaver.
+// Leave implements driver.Worker.
 func (w *worker) Leave() {
 	w.mu.Lock()
 	first := !w.leaveRequested
@@ -210,7 +197,7 @@ func (w *worker) Leave() {
 	<-w.done
 }
 
-// Kill implements driver.Killer. A worker that hangs has diagnosisTime to say where.
+// Kill implements driver.Worker. A worker that hangs has diagnosisTime to say where.
 func (w *worker) Kill(cause error) {
 	if errdefs.ReasonOf(cause) == errdefs.WorkerHung {
 		w.noteHang()
@@ -218,7 +205,7 @@ func (w *worker) Kill(cause error) {
 	w.proc.kill(cause)
 }
 
-// Probe implements driver.Prober, by a ping that the lane's reader answers. It fails with
+// Probe implements driver.Worker, by a ping that the lane's reader answers. It fails with
 // ErrPaused for a process that is stopped or frozen, or was so during the ping. Such a process is
 // ended by probe_timeout or by the shim.
 func (w *worker) Probe(ctx context.Context) (time.Duration, error) {
@@ -237,13 +224,13 @@ func (w *worker) Probe(ctx context.Context) (time.Duration, error) {
 	return 0, err
 }
 
-// Frozen implements driver.Freezer.
+// Frozen implements driver.Worker.
 func (w *worker) Frozen() bool {
 	_, paused := w.proc.pauseState()
 	return paused
 }
 
-// RSS implements driver.Weigher.
+// RSS implements driver.Worker.
 func (w *worker) RSS() uint64 {
 	if isClosed(w.proc.exited) {
 		return 0
@@ -255,7 +242,7 @@ func (w *worker) RSS() uint64 {
 	return rss
 }
 
-// Devices implements driver.DeviceHolder.
+// Devices implements driver.Worker.
 func (w *worker) Devices() []string { return w.gpus }
 
 // run carries the worker from its first call to its reaped process: it ends when

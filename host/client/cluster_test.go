@@ -32,6 +32,8 @@ type fakeNode struct {
 	asked  []string
 	backup []byte
 	left   chan struct{} // closed when Leave may end; nil: at once
+
+	rpc.ClusterAdmin // nil: no test drains it
 }
 
 func (n *fakeNode) View() members.Cluster {

@@ -13,18 +13,16 @@ const (
 	KeepNamed     Keep = 2 // its id is an idempotency key
 )
 
-// A Keeper is a worker whose calls can outlive their host.
+// Keeper is the part of a [Worker] by which it and its calls outlive their host.
 type Keeper interface {
 	// Keeps reports whether the worker's calls can outlive their host. The answer never changes.
 	Keeps() bool
 	// TakeKept lists the calls of earlier hosts, once. The list has every call that began after since.
 	TakeKept() (calls []KeptCall, since time.Time)
-}
-
-// Keeps reports whether the calls of a worker can outlive their host.
-func Keeps(w Worker) bool {
-	k, ok := w.(Keeper)
-	return ok && k.Keeps()
+	// Leave lets go of the worker. Its lane ends, its process goes on, and waits for
+	// another host to reattach. Calls under way end as if the host had died. Leave returns
+	// once Done is closed; Err is nil then.
+	Leave()
 }
 
 // KeptCall is a call of an earlier host. An Invocation with Resume goes on with it.
@@ -41,12 +39,4 @@ type KeptCall struct {
 
 	// IsDeclared and IsWhole say whether its Invocation had Declared. With neither, the worker doesn't know.
 	IsDeclared, IsWhole bool
-}
-
-// A LossRecorder is a launcher that knows, across hosts, when a worker last took its calls with it.
-type LossRecorder interface {
-	// LastLoss returns when a worker last took its calls with it, as known at this host's start.
-	LastLoss() time.Time
-	// ExpectLoss makes the end of this host count as a loss. It writes to the disk.
-	ExpectLoss()
 }

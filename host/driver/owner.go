@@ -28,6 +28,15 @@ type OwnerRegistry interface {
 	// for each session, and fewer where there's less room. It asks the leader. Errors:
 	// no_quorum, deadline, cancelled.
 	Place(ctx context.Context, pool string, n int) ([]Owner, error)
+	// ExpireSession forgets a session and remembers that it has expired. It's no error if
+	// there is no such session. Errors: conflict when the session has another epoch; those
+	// of a write.
+	ExpireSession(ctx context.Context, id SessionID, epoch uint64) error
+	// Left is the last home of a session that hasn't had another home since. It's read from
+	// memory.
+	Left(id SessionID) Left
+	// LeftEpoch is the epoch under which the session has had that home; zero: it isn't known.
+	LeftEpoch(id SessionID) uint64
 }
 
 // A NodeRegistry is a [Registry] of several nodes that knows how each of them is.
@@ -35,34 +44,15 @@ type NodeRegistry interface {
 	// Serves reports whether a node may own sessions: it's up, or about to end and still
 	// has its sessions. It's read from memory.
 	Serves(node string) bool
-}
-
-// A NodeLister is a [NodeRegistry] that can list its nodes.
-type NodeLister interface {
 	// OtherNodes lists the nodes that serve, except this one. It's read from memory.
 	OtherNodes() []string
-}
-
-// An OwnerLister is an [OwnerRegistry] that can list the nodes to which a session may move.
-type OwnerLister interface {
 	// OtherOwners lists the other nodes that take sessions. It's read from memory.
 	OtherOwners() []Owner
-}
-
-// An ExpiryRegistry is a [Registry] of several nodes that ends an expired session only if
-// its epoch is still the one under which it was found to have expired.
-type ExpiryRegistry interface {
-	// ExpireSession forgets a session and remembers that it has expired. It's no error if
-	// there is no such session. Errors: conflict when the session has another epoch; those
-	// of a write.
-	ExpireSession(ctx context.Context, id SessionID, epoch uint64) error
-}
-
-// A CurrentRegistry is a [Registry] of several nodes that can catch up with the others.
-type CurrentRegistry interface {
 	// Consistent returns once this node's memory has every write that was acknowledged, on
 	// any node, before the call. Errors: no_quorum, deadline, cancelled and the like.
 	Consistent(ctx context.Context) error
+	// HasFullStore reports whether a node has no room for checkpoints. It's read from memory.
+	HasFullStore(node string) bool
 }
 
 // OwnerChange says that this node has begun to own a session, or has ceased to.
@@ -70,14 +60,6 @@ type OwnerChange struct {
 	Session Session // as it is now; only its id when it's gone
 	Owner   Owner   // its present owner; the zero value when the session is gone
 	Mine    bool    // Owner is this start of this node
-}
-
-// A LeftRegistry is an [OwnerRegistry] that remembers the last homes of sessions whose
-// owners were lost.
-type LeftRegistry interface {
-	// Left is the last home of a session that hasn't had another home since. It's read from
-	// memory.
-	Left(id SessionID) Left
 }
 
 // Left is a session's last home, which may still hold the session in memory. The zero

@@ -22,6 +22,15 @@ type Peers interface {
 	// ServeTool runs a host tool of another node. ctx is that of the call that asks for it;
 	// its ancestors (host.Ancestors, host.Callers) are sent along.
 	ServeTool(ctx context.Context, node string, inv Invocation) ([]byte, error)
+	// Reach fails with host_unreachable when a node doesn't answer. It blocks until that is
+	// known, or ctx ends.
+	Reach(ctx context.Context, node string) error
+
+	PeerSessions
+}
+
+// PeerSessions is the part of [Peers] that acts on the sessions of other nodes.
+type PeerSessions interface {
 	// CloseSession ends a session that a node owns.
 	CloseSession(ctx context.Context, node string, id SessionID) error
 	// HandOver gives a node what the adapter has saved of a session that is about to be
@@ -30,33 +39,19 @@ type Peers interface {
 	// MoveSession has a node hand a session that it owns over to another node. ctx bounds
 	// how long that may take.
 	MoveSession(ctx context.Context, node string, id SessionID, to Owner) error
-}
-
-// SessionTerminator is an ability of Peers.
-type SessionTerminator interface {
 	// TerminateSession ends a session that a node owns together with its calls.
 	TerminateSession(ctx context.Context, node string, id SessionID) error
-}
-
-// IdleSessionCloser is an ability of Peers.
-type IdleSessionCloser interface {
 	// CloseIdleSession ends a session that a node owns if it has had no call for the time idle, and reports whether it
 	// has ended. Errors: unimplemented from a node of an earlier version.
 	CloseIdleSession(ctx context.Context, node string, id SessionID, idle time.Duration) (hasEnded bool, _ error)
-}
-
-// SessionObserver is an ability of Peers.
-type SessionObserver interface {
 	// SessionUse says how a session that a node owns is used. Errors: session_not_found when
 	// the node doesn't have it; unimplemented from a node of an earlier version.
 	SessionUse(ctx context.Context, node string, id SessionID) (SessionUse, error)
-}
-
-// PeerReacher is an ability of Peers.
-type PeerReacher interface {
-	// Reach fails with host_unreachable when a node doesn't answer. It blocks until that is
-	// known, or ctx ends.
-	Reach(ctx context.Context, node string) error
+	// AnnounceSession tells a node of a session that is about to be moved there, and is to stay there. It fails
+	// unless that node has taken note, and has room for a session of the pool.
+	AnnounceSession(ctx context.Context, node string, id SessionID, pool string) error
+	// CopySession has a node copy a session that it owns.
+	CopySession(ctx context.Context, node string, from, to SessionID) error
 }
 
 // Forwarded is a call that a node forwards to another.

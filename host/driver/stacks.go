@@ -1,18 +1,10 @@
 package driver
 
 import (
-	"context"
 	"time"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
-
-// An Inspector is a worker that can tell what its threads do.
-type Inspector interface {
-	// Stacks reads the threads' stacks once, or samples them for up to 5 s. Errors: unimplemented;
-	// conflict while they are sampled already; worker_hung when the process does nothing at all.
-	Stacks(ctx context.Context, sample time.Duration) ([]Stack, error)
-}
 
 // Stack is what a thread or an async tool does.
 type Stack struct {

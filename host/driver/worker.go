@@ -104,6 +104,10 @@ type Launcher interface {
 	// with the exception or the exit, at once and not at the timeout. disk_full says that
 	// the worker's record can't be written.
 	Launch(ctx context.Context, spec Spec, serve ToolServer) (Worker, error)
+	// ReleasePool is called when a pool was removed and its workers are gone. It doesn't block.
+	ReleasePool(pool string)
+
+	Reattacher
 }
 
 // WithStartTimeout bounds a start. The cause of its end names the knob that did it.
@@ -118,7 +122,7 @@ type Worker interface {
 	// Start hands a call to the worker and returns without waiting for the result. An error
 	// means that the call never reached the worker. ctx bounds the handing over alone;
 	// [Running.Cancel] ends the call.
-	Start(ctx context.Context, inv Invocation) (Running, error)
+	Start(ctx context.Context, inv Invocation) (Run, error)
 	// Done is closed when the worker takes no calls any more and its process is gone and
 	// reaped.
 	Done() <-chan struct{}
@@ -129,10 +133,14 @@ type Worker interface {
 	// group. It returns when the process is reaped, or when ctx is done, with the kill
 	// still under way. It may be called any number of times, at any time.
 	Stop(ctx context.Context) error
+
+	Supervised
+	Leased
+	Revoker
+	Keeper
 }
 
-// A Reattacher is a launcher that finds the workers of an earlier host. The engine
-// reattaches them before it launches any.
+// Reattacher is the part of a [Launcher] that goes on with the workers of an earlier host.
 type Reattacher interface {
 	// Survivors lists the workers that an earlier host left running, by id. The engine
 	// passes each one once to Reattach or to Forsake.
@@ -144,6 +152,10 @@ type Reattacher interface {
 	Reattach(ctx context.Context, spec Spec, serve ToolServer) (Worker, error)
 	// Forsake ends a survivor that isn't reattached, without waiting.
 	Forsake(id WorkerID)
+	// LastLoss returns when a worker last took its calls with it, as known at this host's start.
+	LastLoss() time.Time
+	// ExpectLoss makes the end of this host count as a loss. It writes to the disk.
+	ExpectLoss()
 }
 
 // Survivor is a worker that outlived its host.
@@ -202,7 +214,7 @@ type Invocation struct {
 	Input       bool      // the caller sends chunks
 	Tables      bool      // the caller reads data frames as tables, not as maps
 	Declared    bool      // as in Request
-	MorePayload [][]byte  // further parts of Payload, for a [Gatherer] alone; it has read them when Start returns
+	MorePayload [][]byte  // further parts of Payload, which the worker has read when Start returns
 	InPlace     bool      // as in Request
 	Revocable   bool      // a [Revoker] may end the call with ErrRevoked
 	Keep        Keep      // for a [Keeper] alone, as is Resume
@@ -263,6 +275,16 @@ type Tool struct {
 	// Timeout is how long a run may take from its start on a worker, whatever its caller
 	// allows; zero: the tool has no limit of its own.
 	Timeout time.Duration
+}
+
+// Run is a [Running] on a worker of this host.
+type Run interface {
+	Running
+	// End is the error that the run ended with, once Done is closed: the tool's, or the cause of its cancel; nil
+	// for a result. It's known although Recv hasn't read it, so the engine asks before it frees the run's slot.
+	End() error
+	// IsWaiting reports whether the worker is known not to have begun the run.
+	IsWaiting() bool
 }
 
 // ToolServer answers the calls that workers make to the host.

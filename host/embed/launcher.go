@@ -36,7 +36,6 @@ type launched struct {
 
 type folderedWorker interface {
 	driver.Worker
-	driver.Killer
 	LookAtFolder() (hasFiles, isLost bool)
 }
 

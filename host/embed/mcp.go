@@ -11,13 +11,13 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/httpapi"
 	"github.com/snakepit-go/snakepit/host/mcpserver"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 )
 
 // newMCP makes the endpoint behind the route /mcp.
 func (h *Host) newMCP(api httpapi.API) *mcpserver.Endpoint {
 	knobs := h.set.host
-	cfg := mcpserver.Config{Host: mcpHost{api, h}, Version: h.record.Version, Tools: knobs.MCPTools, Knobs: &knobs}
+	served := mcpHost{api, h}
+	cfg := mcpserver.Config{Host: served, Cluster: served, Version: h.record.Version, Tools: knobs.MCPTools, Knobs: &knobs}
 	return &mcpserver.Endpoint{Config: cfg}
 }
 
@@ -27,14 +27,6 @@ type mcpHost struct {
 
 	host *Host
 }
-
-var _ interface {
-	abilities.StartingHost
-	abilities.OfferingHost
-	abilities.NodeHost
-	abilities.RelayingHost
-	abilities.SessionHost
-} = mcpHost{}
 
 func (m mcpHost) Tools(ctx context.Context) ([]driver.OfferedTool, error) {
 	isHidden := func(t driver.OfferedTool) bool { return !access.Of(ctx).Sees(t) }

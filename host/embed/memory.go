@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
-	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
+	"github.com/snakepit-go/snakepit/internal/registry"
 )
 
 // memorySocket is in the run folder. Its path is shorter than that of any worker's socket, whose length
@@ -18,7 +18,7 @@ const memorySocket = "memory.sock"
 type hostMemory struct {
 	store  *memorystore.Store // nil until openMemory
 	server memorystore.Server // answers other nodes
-	local  *checkpoint.Local  // the registry of a private host; nil: the host has a data directory
+	local  *registry.Local    // the registry of a private host; nil: the host has a data directory
 
 	newWorkers    chan struct{} // capacity 1; see noteNewWorkers
 	stranded      atomic.Pointer[[]strandedSession]

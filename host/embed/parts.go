@@ -10,7 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host/crashes"
 	"github.com/snakepit-go/snakepit/host/internal/node"
-	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 )
@@ -85,7 +85,7 @@ func (h *Host) openRegistry(ctx context.Context) (err error) {
 		return h.openNode(ctx)
 	}
 	if h.dirs.Data() == "" {
-		h.memory.local = checkpoint.NewLocal(h.set.host.MaxSessions)
+		h.memory.local = registry.NewLocal(h.set.host.MaxSessions)
 		return nil
 	}
 	h.registry, err = cluster.Open(ctx, cluster.Config{

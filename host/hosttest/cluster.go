@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/registry"
 )
 
 // Cluster is what several engines in one program share: the owner of each session, the
@@ -17,7 +18,7 @@ type Cluster struct {
 	calls sync.WaitGroup // running between nodes
 
 	mu           sync.Mutex // guards all below, and the fields of nodes that say so
-	sessions     *driver.MemoryRegistry
+	sessions     *registry.Local
 	owners       map[driver.SessionID]driver.Owner
 	left         map[driver.SessionID]driver.Left
 	nodes        map[string]*Node
@@ -26,14 +27,14 @@ type Cluster struct {
 
 // NewCluster returns a cluster without nodes.
 func NewCluster() *Cluster {
-	return &Cluster{sessions: driver.NewMemoryRegistry(0), owners: map[driver.SessionID]driver.Owner{}, left: map[driver.SessionID]driver.Left{}, nodes: map[string]*Node{}}
+	return &Cluster{sessions: registry.NewLocal(0), owners: map[driver.SessionID]driver.Owner{}, left: map[driver.SessionID]driver.Left{}, nodes: map[string]*Node{}}
 }
 
 // Add adds a node. It's up, has a lease, and has room for sessions of all pools.
 func (c *Cluster) Add(id string) *Node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	n := &Node{MemoryRegistry: c.sessions, cluster: c, id: id, link: newLink(), holds: true}
+	n := &Node{Local: c.sessions, cluster: c, id: id, link: newLink(), holds: true}
 	n.self = c.register(id)
 	c.nodes[id] = n
 	return n

@@ -198,12 +198,8 @@ func stopMayBeCalledTwice(b *fixture) {
 }
 
 func killEndsARunningCall(b *fixture) {
-	killer, ok := b.worker.(driver.Killer)
-	if !ok {
-		b.Skip("the worker is no Killer")
-	}
 	run := b.startRunning()
-	killer.Kill(errdefs.New(errdefs.WorkerHung, "it doesn't answer"))
+	b.worker.Kill(errdefs.New(errdefs.WorkerHung, "it doesn't answer"))
 	_, _, err := b.all(run)
 	if err == nil || !errdefs.MayHaveRun(err) {
 		b.Errorf("error %v doesn't say that the call may have run", err)

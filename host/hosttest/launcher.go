@@ -38,7 +38,7 @@ type Launcher struct {
 	// nil.
 	OnStart func(w *Worker, inv driver.Invocation) error
 
-	// OnProbe answers a probe; nil: workers don't implement driver.Prober.
+	// OnProbe answers a probe; nil: workers answer at once.
 	OnProbe func(ctx context.Context, w *Worker) (time.Duration, error)
 	// Weigh returns a worker's resident memory; nil: it's unknown.
 	Weigh func(w *Worker) uint64
@@ -77,9 +77,6 @@ func (l *Launcher) Launch(ctx context.Context, spec driver.Spec, serve driver.To
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.workers = append(l.workers, w)
-	if l.OnProbe != nil {
-		return prober{w}, nil
-	}
 	return w, nil
 }
 

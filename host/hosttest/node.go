@@ -7,15 +7,15 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// Node is a member of a [Cluster], as its engine sees it. It implements driver.Registry,
-// driver.OwnerRegistry, driver.LeftRegistry, driver.NodeRegistry, driver.ProcessRegistry,
-// driver.StateRegistry and driver.ToolRegistry. [Node.Peers] is its driver.Peers. It has a
+// Node is a member of a [Cluster], as its engine sees it. It implements registry.Registry.
+// [Node.Peers] is its driver.Peers. It has a
 // lease until a test ends it.
 type Node struct {
-	*driver.MemoryRegistry // shared by all nodes; it keeps the records without their owners
+	*registry.Local // shared by all nodes; it keeps the records without their owners
 
 	// OnOwner is called for each session that the node gets or loses, one after the
 	// other. Set it before the first session is opened. May be nil.

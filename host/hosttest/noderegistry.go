@@ -63,7 +63,7 @@ func (n *Node) Place(_ context.Context, pool string, want int) ([]driver.Owner, 
 	return placed, nil
 }
 
-// OtherOwners implements driver.OwnerLister.
+// OtherOwners implements driver.NodeRegistry.
 func (n *Node) OtherOwners() (all []driver.Owner) {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
@@ -209,7 +209,7 @@ func (n *Node) NodeTools() (list []driver.NodeTool) {
 	return list
 }
 
-// Left implements driver.LeftRegistry.
+// Left implements driver.OwnerRegistry.
 func (n *Node) Left(id driver.SessionID) driver.Left {
 	c := n.cluster
 	c.mu.Lock()
@@ -218,4 +218,13 @@ func (n *Node) Left(id driver.SessionID) driver.Left {
 		return driver.Left{}
 	}
 	return c.left[id]
+}
+
+// OtherNodes implements driver.NodeRegistry. It lists the nodes that offer tools.
+func (n *Node) OtherNodes() (nodes []string) {
+	for _, t := range n.NodeTools() {
+		nodes = append(nodes, t.Node)
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
 }

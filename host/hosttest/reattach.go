@@ -20,7 +20,7 @@ type Handover struct {
 }
 
 // TestReattacher tests that a launcher keeps the contract of driver.Reattacher and
-// driver.Leaver. It calls open for each subtest.
+// Worker.Leave. It calls open for each subtest.
 func TestReattacher(t *testing.T, open func(t *testing.T) Handover) {
 	t.Helper()
 	for name, test := range map[string]func(*reattachFixture){
@@ -52,21 +52,12 @@ type reattachFixture struct {
 
 func (h *reattachFixture) leave() {
 	h.Helper()
-	l, ok := h.worker.(driver.Leaver)
-	if !ok {
-		h.Fatalf("a %T can't be left", h.worker)
-	}
-	l.Leave()
+	h.worker.Leave()
 }
 
 func (h *reattachFixture) next() driver.Reattacher {
 	h.Helper()
-	next := h.open(h.T)
-	r, ok := next.(driver.Reattacher)
-	if !ok {
-		h.Fatalf("a %T can't reattach", next)
-	}
-	return r
+	return h.open(h.T)
 }
 
 func (h *reattachFixture) reattach(r driver.Reattacher) {

@@ -25,12 +25,12 @@ func (p Peers) CloseSession(ctx context.Context, node string, id driver.SessionI
 	return p.node.closePeerSession(ctx, node, id, afterItsCalls)
 }
 
-// TerminateSession implements driver.SessionTerminator.
+// TerminateSession implements driver.Peers.
 func (p Peers) TerminateSession(ctx context.Context, node string, id driver.SessionID) error {
 	return p.node.closePeerSession(ctx, node, id, withItsCalls)
 }
 
-// CloseIdleSession implements driver.IdleSessionCloser.
+// CloseIdleSession implements driver.Peers.
 func (p Peers) CloseIdleSession(ctx context.Context, node string, id driver.SessionID, idle time.Duration) (hasEnded bool, _ error) {
 	_, engine, _, err := p.node.reach(ctx, node)
 	if err != nil {
@@ -41,7 +41,7 @@ func (p Peers) CloseIdleSession(ctx context.Context, node string, id driver.Sess
 	return engine.CloseIdleForwarded(there, id, idle)
 }
 
-// SessionUse implements driver.SessionObserver.
+// SessionUse implements driver.Peers.
 func (p Peers) SessionUse(ctx context.Context, node string, id driver.SessionID) (driver.SessionUse, error) {
 	_, engine, _, err := p.node.reach(ctx, node)
 	if err != nil {
@@ -193,3 +193,26 @@ func (r *remoteCall) Cancel(cause error) { r.finish(driver.Message{}, cause) }
 
 // Done implements driver.Running.
 func (r *remoteCall) Done() <-chan struct{} { return r.done }
+
+// Reach implements driver.Peers. A call finds out by itself that its node is away.
+func (Peers) Reach(context.Context, string) error { return nil }
+
+// AnnounceSession implements driver.Peers.
+func (p Peers) AnnounceSession(ctx context.Context, node string, id driver.SessionID, _ string) error {
+	_, engine, _, err := p.node.reach(ctx, node)
+	if err != nil {
+		return err
+	}
+	return engine.ExpectSession(id)
+}
+
+// CopySession implements driver.Peers.
+func (p Peers) CopySession(ctx context.Context, node string, from, to driver.SessionID) error {
+	_, engine, _, err := p.node.reach(ctx, node)
+	if err != nil {
+		return err
+	}
+	there, end := detached(ctx)
+	defer end(nil)
+	return engine.CopyForwarded(there, from, to)
+}

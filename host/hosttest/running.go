@@ -176,7 +176,7 @@ func (r *running) Cancel(cause error) {
 	})
 }
 
-// End implements driver.Ender.
+// End implements driver.Run.
 func (r *running) End() error {
 	select {
 	case <-r.cancelled:
@@ -188,3 +188,6 @@ func (r *running) End() error {
 
 // Done implements driver.Running.
 func (r *running) Done() <-chan struct{} { return r.done }
+
+// IsWaiting implements driver.Run.
+func (*running) IsWaiting() bool { return false }

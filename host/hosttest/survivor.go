@@ -5,14 +5,10 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-)
-
-var (
-	_ driver.Reattacher = (*Launcher)(nil)
-	_ driver.Leaver     = (*Worker)(nil)
 )
 
 // Inherit makes the workers that the host of last has left the survivors of l. Call it before l's host runs.
@@ -90,10 +86,19 @@ func (l *Launcher) takeSurvivor(id driver.WorkerID) *Worker {
 	return w
 }
 
-// Leave implements driver.Leaver.
+// Leave implements driver.Worker.
 func (w *Worker) Leave() {
 	w.mu.Lock()
 	w.left = w.left || w.alive()
 	w.mu.Unlock()
 	w.die(nil)
 }
+
+// LastLoss implements driver.Launcher.
+func (*Launcher) LastLoss() time.Time { return time.Time{} }
+
+// ExpectLoss implements driver.Launcher.
+func (*Launcher) ExpectLoss() {}
+
+// ReleasePool implements driver.Launcher.
+func (*Launcher) ReleasePool(string) {}

@@ -12,9 +12,10 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// Worker is a fake worker. It implements driver.Worker, driver.Killer, driver.Leaver,
-// driver.Pinner, driver.Freezer and driver.Weigher.
+// Worker is a fake driver.Worker.
 type Worker struct {
+	driver.NoProcess
+
 	Spec driver.Spec
 
 	launcher *Launcher
@@ -54,7 +55,7 @@ func (w *Worker) Description() driver.Description {
 // Start implements driver.Worker.
 //
 //nolint:contextcheck // its ctx bounds the handing over alone, and the call outlives it
-func (w *Worker) Start(_ context.Context, inv driver.Invocation) (driver.Running, error) {
+func (w *Worker) Start(_ context.Context, inv driver.Invocation) (driver.Run, error) {
 	if w.launcher.OnStart != nil {
 		if err := w.launcher.OnStart(w, inv); err != nil {
 			return nil, err
@@ -68,6 +69,7 @@ func (w *Worker) Start(_ context.Context, inv driver.Invocation) (driver.Running
 	if !w.alive() {
 		return nil, errdefs.New(errdefs.WorkerCrashed, "worker %s is gone", w.Spec.Worker)
 	}
+	inv.Payload, inv.MorePayload = slices.Concat(append([][]byte{inv.Payload}, inv.MorePayload...)...), nil
 	r, ctx := newRunning(w)
 	w.running[r] = struct{}{}
 	if w.active < w.slots() {
@@ -106,10 +108,10 @@ func (w *Worker) Stop(context.Context) error {
 	return nil
 }
 
-// Kill implements driver.Killer.
+// Kill implements driver.Worker.
 func (w *Worker) Kill(cause error) { w.die(cause) }
 
-// Pin implements driver.Pinner.
+// Pin implements driver.Worker.
 func (w *Worker) Pin() bool {
 	if !w.launcher.holds() {
 		return false
@@ -120,14 +122,14 @@ func (w *Worker) Pin() bool {
 	return true
 }
 
-// Unpin implements driver.Pinner.
+// Unpin implements driver.Worker.
 func (w *Worker) Unpin() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.pins--
 }
 
-// Frozen implements driver.Freezer: a pinned worker waits for a lease.
+// Frozen implements driver.Worker: a pinned worker waits for a lease.
 func (w *Worker) Frozen() bool { return w.Pins() > 0 && !w.launcher.holds() }
 
 // Pins counts the current pins of the worker.
@@ -137,7 +139,7 @@ func (w *Worker) Pins() int {
 	return w.pins
 }
 
-// RSS implements driver.Weigher.
+// RSS implements driver.Worker.
 func (w *Worker) RSS() uint64 {
 	if w.launcher.Weigh == nil {
 		return 0
@@ -145,12 +147,12 @@ func (w *Worker) RSS() uint64 {
 	return w.launcher.Weigh(w)
 }
 
-// prober is a worker that implements driver.Prober.
-type prober struct{ *Worker }
-
-// Probe implements driver.Prober.
-func (p prober) Probe(ctx context.Context) (time.Duration, error) {
-	return p.launcher.OnProbe(ctx, p.Worker)
+// Probe implements driver.Worker.
+func (w *Worker) Probe(ctx context.Context) (time.Duration, error) {
+	if w.launcher.OnProbe == nil {
+		return 0, nil
+	}
+	return w.launcher.OnProbe(ctx, w)
 }
 
 // Crash ends the worker as SIGSEGV would.

@@ -3,6 +3,7 @@ package mcpserver_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/mcpserver"
@@ -71,6 +73,10 @@ func (h *fakeHost) StartingPools(context.Context) []string {
 	defer h.mu.Unlock()
 	return slices.Clone(h.starting)
 }
+
+func (*fakeHost) Offer(context.Context, snakepit.HostTool) error { return errors.ErrUnsupported }
+func (*fakeHost) PoolOfSession(context.Context, string) string   { return "" }
+func (*fakeHost) Relays() []string                               { return nil }
 
 func (h *fakeHost) IsNode() bool {
 	h.mu.Lock()
@@ -257,12 +263,12 @@ type endpoint struct {
 
 func newEndpoint(t *testing.T, h *fakeHost) endpoint {
 	t.Helper()
-	return runEndpoint(t, &mcpserver.Endpoint{Config: mcpserver.Config{Host: h}})
+	return runEndpoint(t, &mcpserver.Endpoint{Config: mcpserver.Config{Host: h, Cluster: h}})
 }
 
 // successor returns the endpoint of the next process after an upgrade.
 func (e endpoint) successor(h *fakeHost) endpoint {
-	next := &mcpserver.Endpoint{Config: mcpserver.Config{Host: h}}
+	next := &mcpserver.Endpoint{Config: mcpserver.Config{Host: h, Cluster: h}}
 	next.Inherit(e.Sessions())
 	return runEndpoint(e.t, next)
 }

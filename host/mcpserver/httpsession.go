@@ -16,7 +16,6 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -121,8 +120,7 @@ func (e *Endpoint) sessionOf(ctx context.Context, id sessionID) (*session, error
 	}
 	// A cluster keeps the state of a session whose node is lost or upgraded. A single host's restart may have dropped it.
 	isRecent := time.Since(id.begun) < sessionTimeout || time.Since(e.started) < sessionTimeout
-	cluster, ok := e.Host.(abilities.NodeHost)
-	mayBeAlive := isKnown || (isRecent && ok && cluster.IsNode())
+	mayBeAlive := isKnown || (isRecent && e.Cluster != nil && e.Cluster.IsNode())
 	if !mayBeAlive || own.snapshot().End {
 		return nil, errNoSession()
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/snakepit-go/snakepit/host/internal/mcptool"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -19,15 +18,15 @@ import (
 // farewell is how long the server goes on telling its client why the host hasn't started.
 const farewell = time.Second
 
-// attach offers the relay and the tools to the client on standard input. For an abilities.LateHost, awaitHost does
+// attach offers the relay and the tools to the client on standard input. With Config.Start, awaitHost does
 // that, and the requests that need the host wait for it.
 func (s *server) attach(ctx context.Context) (awaitHost func(context.Context) error) {
 	offer := func() {
 		s.offerRelay(ctx, toolhints.RelayPrefix+rand.Text())
 		s.offer(ctx)
 	}
-	late, isLate := s.Host.(abilities.LateHost)
-	if !isLate {
+	late := s.Start
+	if late == nil {
 		offer()
 		return func(context.Context) error { return nil }
 	}
@@ -58,7 +57,7 @@ func withoutChanges(isNews func() bool) mcp.Middleware {
 	}
 }
 
-// hostStart is the start of an abilities.LateHost.
+// hostStart is the course of Config.Start.
 type hostStart struct {
 	ended chan struct{}
 	err   error // set before ended is closed

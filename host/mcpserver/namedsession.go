@@ -6,7 +6,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -27,13 +26,12 @@ const (
 // sessionIn returns the session that a name means in a pool. A companion that exists stays in use after
 // the session with the name has expired.
 func (s *server) sessionIn(ctx context.Context, pool string, name driver.SessionID) driver.SessionID {
-	host, canTell := s.Host.(abilities.SessionHost)
-	if !canTell || name == "" || pool == "" || !s.hasSeveralPools.Load() {
+	if name == "" || pool == "" || !s.hasSeveralPools.Load() {
 		return name
 	}
-	owner := host.PoolOfSession(ctx, string(name))
+	owner := s.Host.PoolOfSession(ctx, string(name))
 	companion := toolhints.CompanionOf(string(name), pool)
-	if owner == pool || (owner == "" && host.PoolOfSession(ctx, companion) != pool) {
+	if owner == pool || (owner == "" && s.Host.PoolOfSession(ctx, companion) != pool) {
 		return name
 	}
 	return driver.SessionID(companion)

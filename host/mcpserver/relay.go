@@ -16,7 +16,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mcptool"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -70,9 +69,8 @@ func unseal(payload []byte, value any) error {
 // offerRelay offers the host tool by which workers and other nodes reach this node. If the host refuses
 // it, clients get no log, and a tool's question fails with that reason.
 func (n *node) offerRelay(ctx context.Context, name string) {
-	offerer, ok := n.Host.(abilities.OfferingHost)
 	tool := snakepit.HostTool{Name: name, Description: "Internal: passes messages to MCP clients.", Func: n.serveRelay}
-	if ok && offerer.Offer(ctx, tool) == nil {
+	if n.Host.Offer(ctx, tool) == nil {
 		n.relay = tool.Name
 	}
 }
@@ -180,8 +178,7 @@ func (n *node) send(ctx context.Context, relay string, m message) (r reply) {
 // broadcast sends a message to all other nodes that serve HTTP, and returns their replies by relay. Only
 // one node has a job, so a reply with news ends the wait for the others.
 func (n *node) broadcast(ctx context.Context, m message) map[string]reply {
-	cluster, ok := n.Host.(abilities.RelayingHost)
-	if !ok {
+	if n.Cluster == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
@@ -189,7 +186,7 @@ func (n *node) broadcast(ctx context.Context, m message) map[string]reply {
 	var sending sync.WaitGroup
 	var mu sync.Mutex // guards replies
 	replies := map[string]reply{}
-	for _, relay := range cluster.Relays() {
+	for _, relay := range n.Cluster.Relays() {
 		if relay == n.relay || !strings.HasPrefix(relay, toolhints.EndpointRelay) {
 			continue
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
@@ -25,9 +26,6 @@ const (
 )
 
 // Host has the tools. Its methods get the caller's access.Principal in their contexts.
-//
-// Tools can log to their clients and ask them questions only if the Host also has the method Offer of a
-// snakepit.Caller. If it has the method StartingPools(ctx) []string, requests wait for those pools' tools.
 type Host interface {
 	// Tools lists what can be called.
 	Tools(ctx context.Context) ([]driver.OfferedTool, error)
@@ -35,6 +33,12 @@ type Host interface {
 	Run(ctx context.Context, r driver.Request, each func(driver.Message) error) error
 	// CloseSession ends a session.
 	CloseSession(ctx context.Context, id string) error
+	// Offer offers the host tool by which tools log to their clients and ask them questions.
+	Offer(ctx context.Context, tool snakepit.HostTool) error
+	// PoolOfSession returns "" if there is no such session, or the caller may not see it.
+	PoolOfSession(ctx context.Context, id string) string
+	// StartingPools names the pools that have no tools yet. Requests wait for those.
+	StartingPools(ctx context.Context) []string
 }
 
 // Config says what is offered.
@@ -45,6 +49,24 @@ type Config struct {
 	Knobs   *config.Settings // for the server's name, its instructions, the log and timeouts; nil: the defaults
 	// OwnsHost says that Host runs with Knobs, and serves only this server's client.
 	OwnsHost bool
+	Start    Start   // nil: Host exists already
+	Cluster  Cluster // nil: no other node serves this server's clients
+}
+
+// Start is the start of a host that doesn't exist yet when its server begins to read standard input.
+type Start interface {
+	// Await blocks until the start has ended. No method of the host is called before it has returned nil.
+	Await(ctx context.Context) error
+	// HasBuilt reports whether the start has begun to build an environment.
+	HasBuilt() bool
+}
+
+// Cluster is what a server knows of the other nodes.
+type Cluster interface {
+	// IsNode reports whether the host is a node of a cluster.
+	IsNode() bool
+	// Relays names the host tools by which the servers of the other nodes are reached.
+	Relays() []string
 }
 
 // node is what all clients of one process share.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/mcptool"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -25,11 +24,8 @@ const (
 
 // list returns the host's tools, and reports whether they lack those of a pool that is starting.
 func (s *server) list(ctx context.Context) (all []driver.OfferedTool, isStarting bool, err error) {
-	var starting []string
 	// A pool may get ready between the two questions, so this one comes first.
-	if host, ok := s.Host.(abilities.StartingHost); ok {
-		starting = host.StartingPools(ctx)
-	}
+	starting := s.Host.StartingPools(ctx)
 	all, err = s.Host.Tools(ctx)
 	starting = slices.DeleteFunc(starting, func(pool string) bool {
 		return slices.ContainsFunc(all, func(t driver.OfferedTool) bool { return t.Pool != "" && (t.Pool == pool || pool == "") })

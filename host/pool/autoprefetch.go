@@ -160,7 +160,7 @@ func (p *Pool) noteEnd(g *Grant) {
 func (g *Grant) Revocable() bool { return g.revocable }
 
 func (m *Member) canRevoke() bool {
-	r := m.can().Revoker
+	r := m.started()
 	return r != nil && r.CanRevoke()
 }
 

@@ -38,7 +38,7 @@ func (p *Pool) evict(ctx context.Context, g *Grant, tool string, cause *errdefs.
 		return
 	}
 	m.blameless.Store(!m.overran.Load())
-	p.killGranted(ctx, g, cause)
+	p.killGranted(g, cause)
 }
 
 // markUnresponsive notes that a call doesn't stop, so that Member.drained doesn't wait

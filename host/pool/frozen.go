@@ -1,12 +1,12 @@
 package pool
 
-import "github.com/snakepit-go/snakepit/internal/abilities"
+import "github.com/snakepit-go/snakepit/host/driver"
 
 // WithdrawFrozen keeps calls away from the workers that the end of the lease has frozen. These
 // workers keep what they hold in memory, and ReturnFrozen puts them back.
 func (p *Pool) WithdrawFrozen() {
-	for m, can := range p.workersInService() {
-		if can.Freezer != nil && can.Freezer.Frozen() {
+	for m, worker := range p.workersInService() {
+		if worker.Frozen() {
 			p.setFrozen(m, withdrawn)
 		}
 	}
@@ -19,12 +19,14 @@ func (p *Pool) ReturnFrozen() {
 	}
 }
 
-func (p *Pool) workersInService() map[*Member]*abilities.Worker {
+func (p *Pool) workersInService() map[*Member]driver.Worker {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	all := make(map[*Member]*abilities.Worker, len(p.serving))
+	all := make(map[*Member]driver.Worker, len(p.serving))
 	for _, m := range p.serving {
-		all[m] = m.can()
+		if worker := m.started(); worker != nil {
+			all[m] = worker
+		}
 	}
 	return all
 }

@@ -60,18 +60,17 @@ func (p *Pool) check(ctx context.Context) error {
 
 // findWorking reports whether a worker runs a call that is still wanted. Otherwise it lists the
 // workers that have a free slot.
-func (p *Pool) findWorking() (working bool, free []driver.Prober) {
-	for m, can := range p.workersInService() {
-		if can.Freezer != nil && can.Freezer.Frozen() {
+func (p *Pool) findWorking() (working bool, free []driver.Supervised) {
+	for m, worker := range p.workersInService() {
+		if worker.Frozen() {
 			continue
 		}
 		wanted, hasRoom := p.slotUse(m)
-		presumedWell := hasRoom && can.Prober == nil
-		if wanted || presumedWell {
+		if wanted {
 			return true, nil
 		}
 		if hasRoom {
-			free = append(free, can.Prober)
+			free = append(free, worker)
 		}
 	}
 	return false, free
@@ -90,7 +89,7 @@ func (p *Pool) slotUse(m *Member) (wanted, hasRoom bool) {
 	return wanted, m.busy < m.slots
 }
 
-func anyAnswers(ctx context.Context, workers []driver.Prober) bool {
+func anyAnswers(ctx context.Context, workers []driver.Supervised) bool {
 	ctx, cancel := context.WithTimeout(ctx, checkPatience)
 	defer cancel()
 	var probes sync.WaitGroup

@@ -28,19 +28,14 @@ type heartbeat struct {
 	pool   *Pool
 	member *Member
 	worker driver.Worker
-	prober driver.Prober
 	missed int       // probes in a row, while the worker had nothing to do
 	silent time.Time // when the first probe since the last answer was sent; zero: it has answered
 }
 
 // startHeartbeat begins to probe a worker. end returns once the last probe is over.
 func (p *Pool) startHeartbeat(ctx context.Context, m *Member, worker driver.Worker) (end func()) {
-	prober := m.can().Prober
-	if prober == nil {
-		return func() {}
-	}
 	ctx, cancel := context.WithCancel(ctx)
-	h := &heartbeat{pool: p, member: m, worker: worker, prober: prober}
+	h := &heartbeat{pool: p, member: m, worker: worker}
 	var beats sync.WaitGroup
 	beats.Go(func() { h.run(ctx) })
 	return func() {
@@ -79,7 +74,7 @@ func (h *heartbeat) beat(ctx context.Context) bool {
 	sent := time.Now()
 	probe, cancel := context.WithTimeout(ctx, h.probeTimeout(sent, before.busy > 0))
 	defer cancel()
-	_, err := h.prober.Probe(probe)
+	_, err := h.worker.Probe(probe)
 	if ctx.Err() != nil {
 		return false
 	}
@@ -94,7 +89,7 @@ func (h *heartbeat) beat(ctx context.Context) bool {
 	if cause == nil {
 		return true
 	}
-	killed := h.pool.endHung(ctx, h, idle, cause)
+	killed := h.pool.endHung(h, idle, cause)
 	return !killed
 }
 
@@ -154,13 +149,13 @@ func (p *Pool) load(m *Member) load {
 
 // endHung kills a worker that hangs, and reports whether it did. If the worker has become
 // busy or idle since, the next probe decides.
-func (p *Pool) endHung(ctx context.Context, h *heartbeat, idle bool, cause *errdefs.Error) bool {
+func (p *Pool) endHung(h *heartbeat, idle bool, cause *errdefs.Error) bool {
 	m := h.member
 	cause = cause.At(errdefs.Where{Node: p.env.Node, Pool: p.name, Worker: string(m.id)})
 	if !p.withdrawIf(m, WorkerDraining, func() bool { return idle == (m.busy == 0) }) {
 		return false
 	}
 	p.event.emit(EventWorkerHung, m.id, cause.Reason, cause.Message)
-	p.killOnce(ctx, m, h.worker, cause)
+	p.killOnce(m, h.worker, cause)
 	return true
 }

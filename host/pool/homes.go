@@ -1,8 +1,6 @@
 package pool
 
 import (
-	"context"
-
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/fairqueue"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -57,7 +55,7 @@ func (m *Member) countSession(n int, b binding) {
 // lease's end a pinned worker is frozen, whether it runs a call or not. All such sessions share one
 // pin. The pool's mutex is held.
 func (m *Member) syncPin() {
-	pinner := m.can().Pinner
+	pinner := m.started()
 	switch {
 	case pinner == nil || m.isPinned == (m.leasedSessions > 0):
 	case m.isPinned:
@@ -74,7 +72,7 @@ func (p *Pool) HomeIsPinned(m *Member) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	m.syncPin()
-	return m.leasedSessions == 0 || m.isPinned || m.can().Pinner == nil
+	return m.leasedSessions == 0 || m.isPinned || m.started() == nil
 }
 
 // Bound lists the workers that run a session's call or are the home of a strict session.
@@ -100,20 +98,14 @@ func serves(f *fairqueue.Fifo[*Grant]) bool {
 	return false
 }
 
-// KillFor kills a worker that runs a call which this node may not run any more. It doesn't
-// block. If the worker can only be stopped, KillFor returns a function that stops it, to be called
-// where blocking is allowed. Otherwise it returns nil.
-func (p *Pool) KillFor(m *Member, why string) (rest func()) {
+// KillFor kills a worker that runs a call which this node may not run any more. It doesn't block.
+func (p *Pool) KillFor(m *Member, why string) {
 	worker := p.workerOf(m)
 	if worker == nil {
-		return nil
+		return
 	}
 	cause := errdefs.New(errdefs.WorkerCrashed, "%s, and the worker may run a call of a session", why)
-	if k := m.can().Killer; k != nil {
-		if !p.killOnce(context.Background(), m, worker, cause) {
-			k.Kill(cause) // it's being stopped, which leaves its calls time
-		}
-		return nil
+	if !p.killOnce(m, worker, cause) {
+		worker.Kill(cause) // it's being stopped, which leaves its calls time
 	}
-	return func() { p.killOnce(context.Background(), m, worker, cause) }
 }

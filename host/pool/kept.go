@@ -23,13 +23,12 @@ type Kept struct {
 // takeKept gives the running calls of a reattached worker their slots, before the worker is ready
 // and other calls get them.
 func (p *Pool) takeKept(ctx context.Context, m *Member, worker driver.Worker) {
-	keeper := m.can().Keeper
-	if keeper == nil || !keeper.Keeps() || p.env.Resume == nil {
+	if !worker.Keeps() || p.env.Resume == nil {
 		return
 	}
 	k := Kept{ID: m.id, Worker: worker, Adopted: m.adopted && !m.retiring && m.surplusStay == 0}
 	slots := worker.Description().Slots
-	k.Calls, k.Since = keeper.TakeKept()
+	k.Calls, k.Since = worker.TakeKept()
 	if e := m.lostPathError(ctx); e != nil {
 		k.SandboxErr = e
 	}

@@ -29,7 +29,7 @@ func (p *Pool) markReady(m *Member, worker driver.Worker) {
 	p.mu.Lock()
 	m.transition(WorkerReady)
 	m.worker = worker
-	m.findAbilities(worker)
+	m.startedWorker.Store(&worker)
 	m.done = worker.Done()
 	m.process = d.Process
 	m.slots = min(max(d.Slots, 1), maxSlots)
@@ -110,7 +110,7 @@ func (p *Pool) retirement(s *seat) (retired bool, grace time.Duration) {
 // seat. It must also be without calls, unless LeaveCalls was called, because a call that doesn't
 // stop would keep a slot.
 func (p *Pool) leaveRunning(m *Member) bool {
-	leaver := m.can().Leaver
+	leaver := m.started()
 	if leaver == nil {
 		return false
 	}
@@ -143,7 +143,7 @@ func (p *Pool) drain(hostCtx context.Context, m *Member, worker driver.Worker, s
 	case <-bound.C:
 		p.evacuate(hostCtx, m)
 		cause := errdefs.New(errdefs.WorkerCrashed, "worker %s was to be replaced, and its calls went on for %s", m.id, grace)
-		p.killOnce(hostCtx, m, worker, cause)
+		p.killOnce(m, worker, cause)
 	}
 }
 
@@ -200,28 +200,20 @@ func (p *Pool) stop(ctx context.Context, m *Member, worker driver.Worker) error 
 }
 
 // killGranted kills the worker of a grant.
-func (p *Pool) killGranted(ctx context.Context, g *Grant, cause error) {
-	p.killOnce(ctx, g.member, g.worker, cause)
+func (p *Pool) killGranted(g *Grant, cause error) {
+	p.killOnce(g.member, g.worker, cause)
 }
 
 // killOnce kills a worker and reports whether it did. Once a worker is being stopped it
 // does nothing.
-func (p *Pool) killOnce(ctx context.Context, m *Member, worker driver.Worker, cause error) bool {
+func (p *Pool) killOnce(m *Member, worker driver.Worker, cause error) bool {
 	if !p.withdraw(m, WorkerStopping) {
 		return false
 	}
 	p.log.Warn("worker killed", "worker", m.id, "error", cause)
 	p.event.emit(EventWorkerKilled, m.id, errdefs.ReasonOf(cause), cause.Error())
 	p.countKill(m, cause)
-	if k := m.can().Killer; k != nil {
-		k.Kill(cause)
-		return true
-	}
-	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.Config().Settings.StopTimeout+KillWait)
-	defer cancel()
-	if err := worker.Stop(bounded); err != nil {
-		p.log.Error("worker could not be stopped", "worker", m.id, "error", err)
-	}
+	worker.Kill(cause)
 	return true
 }
 
@@ -237,7 +229,7 @@ func (p *Pool) markDead(m *Member) {
 	p.withdraw(m, WorkerDead)
 	p.mu.Lock()
 	m.worker, m.successor = nil, nil
-	m.abilities.Store(nil)
+	m.startedWorker.Store(nil)
 	p.mu.Unlock()
 }
 

@@ -8,7 +8,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/fairqueue"
 	"github.com/snakepit-go/snakepit/host/stats"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 )
 
@@ -117,7 +116,7 @@ type Member struct {
 	isSwapped       bool         // it starts after the end of the worker that it replaces
 	probe           *sharedProbe // the latest probe on behalf of cancelled calls; nil: there has been none
 
-	abilities atomic.Pointer[abilities.Worker] // see can
+	startedWorker atomic.Pointer[driver.Worker] // see started
 
 	age      age    // when it's due for recycling
 	maxCalls uint64 // the number of calls at which the reconciler is woken; zero: never, or not again
@@ -219,17 +218,10 @@ func (m *Member) Worker() driver.Worker {
 	return m.worker
 }
 
-// findAbilities asks a worker that has started, unless it was asked as a spare or when it was reattached.
-func (m *Member) findAbilities(worker driver.Worker) {
-	if m.abilities.Load() == nil {
-		m.abilities.Store(abilities.OfWorker(worker))
+// started is the worker from its start on, also as a spare, and nil once it's dead. It takes no lock.
+func (m *Member) started() driver.Worker {
+	if w := m.startedWorker.Load(); w != nil {
+		return *w
 	}
-}
-
-// can is what the worker can do beyond driver.Worker: nothing before it has started, and once it's dead.
-func (m *Member) can() *abilities.Worker {
-	if can := m.abilities.Load(); can != nil {
-		return can
-	}
-	return &abilities.Worker{}
+	return nil
 }

@@ -37,17 +37,12 @@ func (p *Pool) GiveBackProbe(probe uint64) { p.breaker.GiveBack(probe) }
 //
 // It reads the outcome only if the run is revocable or a stored job's, the breaker has counted a failure,
 // Barrier.ErrorTypes are configured, or no call on the worker has ended well yet.
-func (g *Grant) CheckOutcome(run driver.Running, probe uint64) {
+func (g *Grant) CheckOutcome(run driver.Run, probe uint64) {
 	p := g.member.pool
 	if probe == 0 && !g.revocable && !g.ticket.isStored && g.member.served.Load() && p.breaker.Quiet() && len(p.Config().Barrier.ErrorTypes) == 0 {
 		return
 	}
-	ender, ok := run.(driver.Ender)
-	if !ok {
-		p.breaker.GiveBack(probe)
-		return
-	}
-	err := ender.End()
+	err := run.End()
 	if err == nil {
 		g.member.served.Store(true)
 		p.breaker.Succeeded(probe)
@@ -108,7 +103,7 @@ func (g *Grant) NoteCrash(err error) {
 // may be gone while its process lives.
 func (g *Grant) Discard(ctx context.Context, cause error) {
 	g.member.pool.countCrash(g.member, cause)
-	g.member.pool.killGranted(ctx, g, cause)
+	g.member.pool.killGranted(g, cause)
 }
 
 // AttributeKill gives the error of a call whose worker was killed for another call:

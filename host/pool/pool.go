@@ -105,8 +105,8 @@ type Env struct {
 	Evacuate func(ctx context.Context, m *Member)
 	// Resume takes the calls of a reattached worker, and releases their grants. It doesn't block. May be nil.
 	Resume func(Kept)
-	// ToolServer answers the calls of the pool's workers; nil: the Runtime's does.
-	ToolServer driver.ToolServer
+	// ToolServer gives what answers the calls of a worker that begins with a configuration; nil: the Runtime's does.
+	ToolServer func(began *Config) driver.ToolServer
 }
 
 // New makes a pool without workers. Run starts them.

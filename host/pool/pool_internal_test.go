@@ -21,6 +21,9 @@ type mortal struct {
 }
 
 func (w *mortal) Description() driver.Description { return driver.Description{Slots: w.slots} }
+func (w *mortal) Devices() []string               { return nil }
+func (w *mortal) RSS() uint64                     { return 0 }
+func (w *mortal) CanRevoke() bool                 { return false }
 func (w *mortal) Done() <-chan struct{}           { return w.done }
 
 // TestNoSlotIsLostOrGivenTwice drives a pool, without any goroutine, through calls,

@@ -39,11 +39,7 @@ func (p *Pool) initialMembers() []*Member {
 // another worker at once.
 func (p *Pool) reattach(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) error {
 	m := s.reattached
-	launcher, ok := rt.launcher.(driver.Reattacher)
-	if !ok {
-		return nil // doesn't happen, since only a Reattacher names workers to reattach
-	}
-	worker, err := launcher.Reattach(seatCtx, p.spec(m), p.toolServer(rt, m))
+	worker, err := rt.launcher.Reattach(seatCtx, p.spec(m), p.toolServer(rt, m))
 	if err != nil {
 		p.logNotReattached(m, err)
 		p.withdraw(m, WorkerDead)
@@ -57,7 +53,7 @@ func (p *Pool) reattach(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) 
 	p.log.Info("worker of another host goes on here", "worker", m.id, "pid", worker.Description().Process.PID, "adopted", m.adopted)
 	p.checkInheritedTargets(seatCtx, m, worker.Description())
 	p.markExclusive(s, m)
-	m.findAbilities(worker)
+	m.startedWorker.Store(&worker)
 	p.takeKept(seatCtx, m, worker)
 	p.markReady(m, worker)
 	return p.supervise(hostCtx, seatCtx, s, worker, rt)

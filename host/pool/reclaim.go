@@ -96,7 +96,7 @@ func (g *Grant) isStuck(ctx context.Context, run driver.Running) bool {
 // probes, or when it has given no sign of life for patience and answerPerCall, which means that
 // C code holds the interpreter. It reports whether the worker has an excuse, as isStuck lists them.
 func (g *Grant) awaitTurns(ctx context.Context, run driver.Running, patience time.Duration) (excused bool) {
-	prober := g.member.can().Prober
+	prober := g.member.started()
 	if prober == nil {
 		return false
 	}
@@ -143,7 +143,7 @@ type sharedProbe struct {
 
 // probe joins the worker's probe, or begins one. patience is how long an answer may take
 // when the worker runs no other call.
-func (p *Pool) probe(ctx context.Context, m *Member, prober driver.Prober, patience time.Duration) *sharedProbe {
+func (p *Pool) probe(ctx context.Context, m *Member, prober driver.Supervised, patience time.Duration) *sharedProbe {
 	s, calls := p.joinProbe(m)
 	if calls == 0 {
 		return s

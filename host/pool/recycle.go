@@ -181,12 +181,12 @@ func (rec *reconciler) readMemory(r Recycle, now time.Time, next *alarm) {
 	}
 }
 
-func (p *Pool) weighers() map[*Member]driver.Weigher {
+func (p *Pool) weighers() map[*Member]driver.Supervised {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	all := map[*Member]driver.Weigher{}
+	all := map[*Member]driver.Supervised{}
 	for _, m := range p.members {
-		if w := m.can().Weigher; w != nil && m.state == WorkerReady {
+		if w := m.started(); w != nil && m.state == WorkerReady {
 			all[m] = w
 		}
 	}

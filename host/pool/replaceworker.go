@@ -43,9 +43,9 @@ func (p *Pool) Replace(ctx context.Context, stopped <-chan struct{}, m *Member) 
 
 // Kill kills a worker with its calls, and reports whether it did. A worker that isn't
 // ready yet, or is being stopped, isn't killed.
-func (p *Pool) Kill(ctx context.Context, m *Member, cause error) bool {
+func (p *Pool) Kill(m *Member, cause error) bool {
 	worker := p.workerOf(m)
-	return worker != nil && p.killOnce(ctx, m, worker, cause)
+	return worker != nil && p.killOnce(m, worker, cause)
 }
 
 // workerOf gives a member's worker; nil: it isn't ready yet, or dead.

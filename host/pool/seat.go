@@ -11,7 +11,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/procrecords"
 	"github.com/snakepit-go/snakepit/host/throttle"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -227,11 +226,8 @@ func (p *Pool) batch() (int, time.Duration) {
 
 // toolServer answers the calls that m makes to the host. It's called after spec.
 func (p *Pool) toolServer(rt *Runtime, m *Member) driver.ToolServer {
-	if tools, ok := p.env.ToolServer.(abilities.WorkerTools[*Config]); ok {
-		return tools.ForWorker(m.conf.Load())
-	}
 	if p.env.ToolServer != nil {
-		return p.env.ToolServer
+		return p.env.ToolServer(m.conf.Load())
 	}
 	return rt.serve
 }

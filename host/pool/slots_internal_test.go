@@ -19,6 +19,9 @@ func quietPool(size, queue int) *Pool {
 type live struct{ driver.Worker }
 
 func (live) Description() driver.Description { return driver.Description{Slots: 1} }
+func (live) Devices() []string               { return nil }
+func (live) RSS() uint64                     { return 0 }
+func (live) CanRevoke() bool                 { return false }
 func (live) Done() <-chan struct{}           { return nil }
 
 func TestSlotThatComesAsItsWaiterLeavesIsPassedOn(t *testing.T) {

@@ -134,7 +134,7 @@ func (p *Pool) offerSpare(s *spare, worker driver.Worker) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s.worker = worker
-	s.member.findAbilities(worker)
+	s.member.startedWorker.Store(&worker)
 	s.member.process = d.Process
 	s.member.slots = min(max(d.Slots, 1), maxSlots)
 	s.member.transition(WorkerSpare)
@@ -194,7 +194,7 @@ func (p *Pool) watchSpare(ctx context.Context, s *spare) error {
 
 // answers probes a worker that has nothing to do.
 func (p *Pool) answers(ctx context.Context, m *Member, within time.Duration) bool {
-	prober := m.can().Prober
+	prober := m.started()
 	if prober == nil {
 		return true
 	}

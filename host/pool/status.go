@@ -142,14 +142,14 @@ func (s *Status) noteSandbox(level string) {
 func (p *Pool) Workers() []WorkerStatus {
 	p.mu.Lock()
 	var list []WorkerStatus
-	var weighers []driver.Weigher
+	var weighers []driver.Supervised
 	for _, m := range p.members {
 		list = append(list, m.status(m.worker))
-		weighers = append(weighers, m.can().Weigher)
+		weighers = append(weighers, m.started())
 	}
 	for _, s := range p.spares {
 		list = append(list, s.member.status(s.worker))
-		weighers = append(weighers, s.member.can().Weigher)
+		weighers = append(weighers, s.member.started())
 	}
 	p.mu.Unlock()
 	for i, w := range weighers {
@@ -172,7 +172,7 @@ func (m *Member) status(worker driver.Worker) WorkerStatus {
 		s.Runtime, s.SDK, s.Executable = d.Runtime, d.SDK, d.Executable
 		s.NotForked, s.BufferScope, s.Sandbox = d.NotForked, d.BufferScope, d.Sandbox
 	}
-	if d := m.can().Devices; d != nil {
+	if d := m.started(); d != nil {
 		s.Devices = d.Devices()
 	}
 	return s

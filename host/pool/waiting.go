@@ -4,19 +4,18 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // recallWaiting sends the calls that wait in the grant's worker back to the queue.
 func (g *Grant) recallWaiting() {
-	if w := g.member.can().Recaller; w != nil {
+	if w := g.member.started(); w != nil {
 		w.Recall()
 	}
 }
 
 // Started tells the grant of its call's run, for TakeBack.
-func (g *Grant) Started(run driver.Running) {
+func (g *Grant) Started(run driver.Run) {
 	if g.revocable {
 		g.run.Store(run)
 	}
@@ -25,7 +24,7 @@ func (g *Grant) Started(run driver.Running) {
 // TakeBack revokes a prefetched call that its worker hasn't begun, and reports whether nothing of the grant's call
 // runs any more. A revoked call fares as one that has waited in the queue. TakeBack doesn't block.
 func (g *Grant) TakeBack() bool {
-	run, ok := g.run.Load().(driver.Running)
+	run, ok := g.run.Load().(driver.Run)
 	if !ok {
 		return false
 	}
@@ -33,13 +32,12 @@ func (g *Grant) TakeBack() bool {
 	if !IsDone(run.Done()) {
 		return false
 	}
-	ender, ok := run.(driver.Ender)
-	return !ok || errdefs.ReasonOf(ender.End()) != errdefs.WorkerCrashed // a tool may outlast its lane
+	return errdefs.ReasonOf(run.End()) != errdefs.WorkerCrashed // a tool may outlast its lane
 }
 
 // mayShareBatch reports whether the grant's worker may be running a batch that a caller waits for.
 func (g *Grant) mayShareBatch() bool {
-	w := g.member.can().Recaller
+	w := g.member.started()
 	return w != nil && g.worker.Description().BatchSlots > 0 && w.RunsWantedCall()
 }
 
@@ -47,9 +45,8 @@ func (g *Grant) mayShareBatch() bool {
 // Once no time is left, a kill for this run counts as the worker's failure. One goroutine calls it.
 //
 // A call that waits for a batch has a slot, too. Its time counts from when it's first seen running.
-func (g *Grant) TimeLeft(run driver.Running, limit, ran time.Duration) time.Duration {
-	w, ok := run.(abilities.WaitingRun)
-	isWaiting := ok && w.IsWaiting()
+func (g *Grant) TimeLeft(run driver.Run, limit, ran time.Duration) time.Duration {
+	isWaiting := run.IsWaiting()
 	if isWaiting || g.wasWaiting {
 		g.waitedFor = ran
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -24,7 +25,7 @@ const (
 
 // Records writes to the registry which processes the workers are.
 type Records struct {
-	registry driver.ProcessRegistry // nil: the registry keeps no such records
+	registry registry.Registry
 	node     string
 	machine  driver.MachineID
 	log      hclog.Logger
@@ -39,12 +40,10 @@ type change struct {
 	record *driver.ProcessRecord
 }
 
-// New makes the records of a host. They do nothing if the registry is no
-// [driver.ProcessRegistry].
-func New(registry driver.Registry, node string, machine driver.MachineID, log hclog.Logger) *Records {
-	processes, _ := registry.(driver.ProcessRegistry)
+// New makes the records of a host.
+func New(r registry.Registry, node string, machine driver.MachineID, log hclog.Logger) *Records {
 	return &Records{
-		registry: processes,
+		registry: r,
 		node:     node,
 		machine:  machine,
 		log:      log,
@@ -55,18 +54,13 @@ func New(registry driver.Registry, node string, machine driver.MachineID, log hc
 
 // Claim notes a worker that has entered service. It doesn't block.
 func (r *Records) Claim(worker driver.WorkerID, pool string, process driver.Process) {
-	if r.registry == nil {
-		return
-	}
 	r.note(worker, change{&driver.ProcessRecord{Worker: worker, Pool: pool, Node: r.node, Process: process, Machine: r.machine}})
 }
 
 // Release notes that a worker's process is gone. It doesn't block. The release is written even if this host
 // never wrote the claim, since an earlier start of this host may have claimed the worker.
 func (r *Records) Release(worker driver.WorkerID) {
-	if r.registry != nil {
-		r.note(worker, change{})
-	}
+	r.note(worker, change{})
 }
 
 func (r *Records) note(worker driver.WorkerID, c change) {
@@ -128,9 +122,6 @@ func lacksMajority(err error) bool {
 // processes of the released records are dead, or their launcher ends them. Run calls releaseEarlier before it
 // writes the first claim.
 func (r *Records) releaseEarlier(ctx context.Context, reattached []driver.WorkerID) error {
-	if r.registry == nil {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	list, err := r.registry.Processes(ctx)
@@ -151,11 +142,7 @@ func (r *Records) releaseEarlier(ctx context.Context, reattached []driver.Worker
 // own reports whether a record is of an earlier start of this host. In a registry of several
 // nodes the node's id decides, since two nodes may have one name.
 func (r *Records) own(p driver.ProcessRecord) bool {
-	several, ok := r.registry.(driver.OwnerRegistry)
-	if !ok || p.Owner.Node == "" {
-		return p.Node == r.node
-	}
-	if self, _ := several.Self(); self.Node != "" {
+	if self, _ := r.registry.Self(); self.Node != "" && p.Owner.Node != "" {
 		return p.Owner.Node == self.Node
 	}
 	return p.Node == r.node

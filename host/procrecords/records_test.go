@@ -14,12 +14,13 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/procrecords"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// registry has no majority while it's told so.
-type registry struct {
-	*driver.MemoryRegistry
+// flakyRegistry has no majority while it's told so.
+type flakyRegistry struct {
+	*registry.Local
 
 	lost    atomic.Bool
 	reason  errdefs.Reason // of a write without a majority; empty: no_quorum
@@ -27,7 +28,7 @@ type registry struct {
 	writes  atomic.Int64
 }
 
-func (r *registry) ClaimProcess(ctx context.Context, p driver.ProcessRecord) (driver.ProcessRecord, error) {
+func (r *flakyRegistry) ClaimProcess(ctx context.Context, p driver.ProcessRecord) (driver.ProcessRecord, error) {
 	if r.lost.Load() {
 		return driver.ProcessRecord{}, errdefs.New(cmp.Or(r.reason, errdefs.NoQuorum), "no majority")
 	}
@@ -35,10 +36,10 @@ func (r *registry) ClaimProcess(ctx context.Context, p driver.ProcessRecord) (dr
 		return driver.ProcessRecord{}, errdefs.New(errdefs.Conflict, "another worker has the id")
 	}
 	r.writes.Add(1)
-	return r.MemoryRegistry.ClaimProcess(ctx, p)
+	return r.Local.ClaimProcess(ctx, p)
 }
 
-func (r *registry) workers(t *testing.T) (ids []driver.WorkerID) {
+func (r *flakyRegistry) workers(t *testing.T) (ids []driver.WorkerID) {
 	t.Helper()
 	list, err := r.Processes(t.Context())
 	if err != nil {
@@ -56,7 +57,7 @@ func process(pid int) driver.Process { return driver.Process{PID: pid} }
 func TestChangesWaitForAMajorityAndTheNewestOfAWorkerCounts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		reg := &registry{MemoryRegistry: driver.NewMemoryRegistry(0)}
+		reg := &flakyRegistry{Local: registry.NewLocal(0)}
 		reg.lost.Store(true)
 		r := procrecords.New(reg, "n1", driver.MachineID{}, hclog.NewNullLogger())
 		go r.Run(t.Context(), nil)
@@ -78,7 +79,7 @@ func TestWriteThatLostItsMajorityOnTheWayIsMadeAgain(t *testing.T) {
 	t.Parallel()
 	for _, reason := range []errdefs.Reason{errdefs.OutcomeUnknown, errdefs.Deadline} {
 		synctest.Test(t, func(t *testing.T) {
-			reg := &registry{MemoryRegistry: driver.NewMemoryRegistry(0), reason: reason}
+			reg := &flakyRegistry{Local: registry.NewLocal(0), reason: reason}
 			reg.lost.Store(true)
 			r := procrecords.New(reg, "n1", driver.MachineID{}, hclog.NewNullLogger())
 			go r.Run(t.Context(), nil)
@@ -95,7 +96,7 @@ func TestWriteThatLostItsMajorityOnTheWayIsMadeAgain(t *testing.T) {
 
 func TestRefusedWriteHoldsNoOtherUp(t *testing.T) {
 	t.Parallel()
-	reg := &registry{MemoryRegistry: driver.NewMemoryRegistry(0), refused: "w0"}
+	reg := &flakyRegistry{Local: registry.NewLocal(0), refused: "w0"}
 	r := procrecords.New(reg, "n1", driver.MachineID{}, hclog.NewNullLogger())
 	for i := range 20 {
 		r.Claim(driver.WorkerID(fmt.Sprint("w", i)), "ml", process(i+1))
@@ -108,7 +109,7 @@ func TestRefusedWriteHoldsNoOtherUp(t *testing.T) {
 
 // silent is a registry that never answers.
 type silent struct {
-	*driver.MemoryRegistry
+	*registry.Local
 
 	asked atomic.Int64
 }
@@ -122,7 +123,7 @@ func (s *silent) ClaimProcess(ctx context.Context, _ driver.ProcessRecord) (driv
 func TestHostThatEndsTriesNoFurtherWrite(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		reg := &silent{MemoryRegistry: driver.NewMemoryRegistry(0)}
+		reg := &silent{Local: registry.NewLocal(0)}
 		r := procrecords.New(reg, "n1", driver.MachineID{}, hclog.NewNullLogger())
 		for i := range 20 {
 			r.Claim(driver.WorkerID(fmt.Sprint("w", i)), "ml", process(i+1))
@@ -141,7 +142,7 @@ func TestHostThatEndsTriesNoFurtherWrite(t *testing.T) {
 func TestRecordsOfAnEarlierStartAreReleasedButForReattachedWorkers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		reg := &registry{MemoryRegistry: driver.NewMemoryRegistry(0)}
+		reg := &flakyRegistry{Local: registry.NewLocal(0)}
 		for worker, node := range map[driver.WorkerID]string{"dead": "n1", "kept": "n1", "theirs": "n2"} {
 			if _, err := reg.ClaimProcess(t.Context(), driver.ProcessRecord{Worker: worker, Pool: "ml", Node: node, Process: process(7)}); err != nil {
 				t.Fatal(err)
@@ -158,7 +159,7 @@ func TestRecordsOfAnEarlierStartAreReleasedButForReattachedWorkers(t *testing.T)
 
 func TestFlushWritesWhatIsLeft(t *testing.T) {
 	t.Parallel()
-	reg := &registry{MemoryRegistry: driver.NewMemoryRegistry(0)}
+	reg := &flakyRegistry{Local: registry.NewLocal(0)}
 	r := procrecords.New(reg, "n1", driver.MachineID{}, hclog.NewNullLogger())
 	r.Claim("a", "ml", process(1))
 	r.Flush(t.Context())

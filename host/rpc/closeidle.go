@@ -33,7 +33,7 @@ func (s *PeerServer) CloseIdleSession(ctx context.Context, req *snakepitv1.PeerC
 	return &snakepitv1.PeerCloseIdleSessionResponse{Closed: hasEnded}, nil
 }
 
-// CloseIdleSession implements driver.IdleSessionCloser.
+// CloseIdleSession implements driver.Peers.
 func (p *peers) CloseIdleSession(ctx context.Context, node string, id driver.SessionID, idle time.Duration) (hasEnded bool, _ error) {
 	conn, err := p.conn(ctx, node)
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/members"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -54,6 +53,9 @@ type ClusterAdmin interface {
 	Forget(ctx context.Context, node string) error
 	// Transfer makes another node the leader; with an empty id any node that can lead.
 	Transfer(ctx context.Context, node string) error
+	// DrainNode begins the drain of a node, and UndoDrain undoes it. Each returns once the cluster has recorded that.
+	DrainNode(ctx context.Context, id string) error
+	UndoDrain(ctx context.Context, id string) error
 }
 
 // A ClusterBackup writes a backup, and says what that has of the sessions' memory.
@@ -172,14 +174,10 @@ func (m *clusterServer) Forget(ctx context.Context, r *snakepitv1.ClusterForgetR
 // Drain implements snakepitv1.ClusterServer.
 func (m *clusterServer) Drain(ctx context.Context, r *snakepitv1.ClusterDrainRequest) (*snakepitv1.ClusterDrainResponse, error) {
 	return &snakepitv1.ClusterDrainResponse{}, m.withAdmin(r.GetNode(), func(a ClusterAdmin) error {
-		drainer, ok := a.(abilities.NodeDrainer)
-		switch {
-		case !ok:
-			return errdefs.New(errdefs.Unimplemented, "this host can't drain nodes")
-		case r.GetUndo():
-			return drainer.UndoDrain(ctx, r.GetNode())
+		if r.GetUndo() {
+			return a.UndoDrain(ctx, r.GetNode())
 		}
-		return drainer.DrainNode(ctx, r.GetNode())
+		return a.DrainNode(ctx, r.GetNode())
 	})
 }
 

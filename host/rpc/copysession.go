@@ -6,7 +6,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -72,13 +71,3 @@ func (s *PeerServer) CopySession(ctx context.Context, req *snakepitv1.PeerCopySe
 	}
 	return &snakepitv1.PeerCopySessionResponse{}, nil
 }
-
-// The engine finds these abilities of its peers at run time.
-var _ interface {
-	abilities.SessionAnnouncer
-	abilities.SessionCopier
-	driver.IdleSessionCloser
-	driver.PeerReacher
-	driver.SessionObserver
-	driver.SessionTerminator
-} = (*peers)(nil)

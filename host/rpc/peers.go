@@ -63,7 +63,7 @@ func (p *peers) conn(ctx context.Context, node string) (grpc.ClientConnInterface
 	return nil, errdefs.Wrap(errdefs.HostUnreachable, err, "node %s", node)
 }
 
-// Reach implements [driver.PeerReacher].
+// Reach implements [driver.Peers].
 func (p *peers) Reach(ctx context.Context, node string) error {
 	_, err := p.conn(ctx, node)
 	return err
@@ -120,7 +120,7 @@ func (p *peers) CloseSession(ctx context.Context, node string, id driver.Session
 	return peerError(ctx, node, err, mayHaveRun)
 }
 
-// TerminateSession implements [driver.SessionTerminator]. A node of an earlier version
+// TerminateSession implements [driver.Peers]. A node of an earlier version
 // waits for the session's calls.
 func (p *peers) TerminateSession(ctx context.Context, node string, id driver.SessionID) error {
 	conn, err := p.conn(ctx, node)
@@ -131,7 +131,7 @@ func (p *peers) TerminateSession(ctx context.Context, node string, id driver.Ses
 	return peerError(ctx, node, err, mayHaveRun)
 }
 
-// SessionUse implements [driver.SessionObserver].
+// SessionUse implements [driver.Peers].
 func (p *peers) SessionUse(ctx context.Context, node string, id driver.SessionID) (driver.SessionUse, error) {
 	conn, err := p.conn(ctx, node)
 	if err != nil {

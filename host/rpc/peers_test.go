@@ -394,7 +394,7 @@ func TestSavedSessionsAndEndsReachTheOtherNode(t *testing.T) {
 	if err := o.peers.HandOver(t.Context(), "n2", driver.SavedSession{ID: "t", Epoch: 1, Saved: make([]byte, 9<<20)}); errdefs.ReasonOf(err) != errdefs.PayloadTooLarge {
 		t.Errorf("too much: %v", err)
 	}
-	closer, _ := o.peers.(driver.IdleSessionCloser)
+	closer := o.peers
 	if hasEnded, err := closer.CloseIdleSession(t.Context(), "n2", "s", time.Hour); hasEnded || err != nil {
 		t.Errorf("closed as idle: %t, error %v", hasEnded, err)
 	}

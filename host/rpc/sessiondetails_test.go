@@ -3,7 +3,6 @@ package rpc_test
 import (
 	"testing"
 
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -35,10 +34,7 @@ func TestOtherNodeSaysHowItsSessionIsUsed(t *testing.T) {
 	if _, _, err = last(t.Context(), run); err != nil {
 		t.Fatal(err)
 	}
-	peers, ok := o.peers.(driver.SessionObserver)
-	if !ok {
-		t.Fatal("peers can't be asked")
-	}
+	peers := o.peers
 	use, err := peers.SessionUse(t.Context(), "n2", "s")
 	if want, _ := o.engine.SessionUse(t.Context(), "s"); err != nil || use.UsedAt.IsZero() || !use.ExpiresAt.Equal(want.ExpiresAt) {
 		t.Errorf("%+v, %v; want %+v", use, err, want)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/plugin/invocation"
@@ -97,3 +98,17 @@ func (l *launcher) stuck() string {
 	slices.Sort(names)
 	return strings.Join(names, ", ")
 }
+
+// ReleasePool implements driver.Launcher.
+func (*launcher) ReleasePool(string) {}
+
+// Survivors implements driver.Launcher. No worker outlives its host, so the other methods of driver.Reattacher have nothing to do.
+func (*launcher) Survivors() []driver.Survivor { return nil }
+
+func (*launcher) Reattach(_ context.Context, spec driver.Spec, _ driver.ToolServer) (driver.Worker, error) {
+	return nil, errdefs.New(errdefs.WorkerNotFound, "no worker %s was left", spec.Worker)
+}
+
+func (*launcher) Forsake(driver.WorkerID) {}
+func (*launcher) LastLoss() time.Time     { return time.Time{} }
+func (*launcher) ExpectLoss()             {}

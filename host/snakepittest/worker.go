@@ -16,6 +16,8 @@ import (
 
 // inMemory is a worker as the engine sees it. It's an adapter in this process.
 type inMemory struct {
+	driver.NoProcess
+
 	id          driver.WorkerID
 	process     *worker.InProcess
 	stopTimeout time.Duration
@@ -29,7 +31,6 @@ type inMemory struct {
 
 var (
 	_ driver.Worker = (*inMemory)(nil)
-	_ driver.Killer = (*inMemory)(nil)
 )
 
 // Description implements driver.Worker.
@@ -54,7 +55,7 @@ func toolsOf(described []*snakepitv1.Tool) (tools []driver.Tool) {
 }
 
 // Start implements driver.Worker.
-func (w *inMemory) Start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
+func (w *inMemory) Start(ctx context.Context, inv driver.Invocation) (driver.Run, error) {
 	call, err := w.process.Lane.Open(ctx, invocation.Request(inv, time.Now()))
 	if err != nil {
 		return nil, err
@@ -83,7 +84,7 @@ func (w *inMemory) Stop(ctx context.Context) error {
 	}
 }
 
-// Kill implements driver.Killer. A function can't be killed: it goes on in the background,
+// Kill implements driver.Worker. A function can't be killed: it goes on in the background,
 // and [Host.Close] waits for it.
 func (w *inMemory) Kill(cause error) {
 	w.mu.Lock()
@@ -93,6 +94,12 @@ func (w *inMemory) Kill(cause error) {
 		close(w.killed)
 	}
 	w.end()
+}
+
+// Leave implements driver.Worker. No other host can reach the worker, so it ends.
+func (w *inMemory) Leave() {
+	w.end()
+	<-w.done
 }
 
 // run runs the worker until its lane ends and its tools have returned. done is closed sooner
@@ -122,8 +129,7 @@ func (w *inMemory) run(ctx context.Context) {
 type running struct{ *lane.Call }
 
 var (
-	_ driver.Running = running{}
-	_ driver.Ender   = running{}
+	_ driver.Run = running{}
 )
 
 // Recv implements driver.Running.

@@ -4,6 +4,7 @@ package calls_test
 
 import (
 	"context"
+	"errors"
 	"io"
 	"maps"
 	"net"
@@ -242,6 +243,11 @@ func postAccepting(mediaType string) func(*testing.T, *node) error {
 	}
 }
 
+type withoutRelay struct{ httpapi.API }
+
+func (withoutRelay) Offer(context.Context, snakepit.HostTool) error { return errors.ErrUnsupported }
+func (withoutRelay) PoolOfSession(context.Context, string) string   { return "" }
+
 func sendMCP(t *testing.T, n *node) error {
 	t.Helper()
 	serverIn, clientOut := io.Pipe()
@@ -249,7 +255,7 @@ func sendMCP(t *testing.T, n *node) error {
 	var serving sync.WaitGroup
 	t.Cleanup(serving.Wait)
 	serving.Go(func() {
-		_ = mcpserver.ServeStdio(t.Context(), mcpserver.Config{Host: httpapi.API{Engine: n.engine}}, serverIn, serverOut)
+		_ = mcpserver.ServeStdio(t.Context(), mcpserver.Config{Host: withoutRelay{httpapi.API{Engine: n.engine}}}, serverIn, serverOut)
 	})
 	session, err := mcp.NewClient(&mcp.Implementation{Name: "test"}, nil).Connect(t.Context(), &mcp.IOTransport{Reader: clientIn, Writer: clientOut}, nil)
 	must(t, err)

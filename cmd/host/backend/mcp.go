@@ -5,18 +5,11 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
 // ForMCP is a host as host/mcpserver needs it.
 type ForMCP struct{ Host }
-
-var _ interface {
-	abilities.StartingHost
-	abilities.OfferingHost
-	abilities.SessionHost
-} = ForMCP{}
 
 // Tools implements mcpserver.Host.
 func (h ForMCP) Tools(ctx context.Context) (all []driver.OfferedTool, err error) {
@@ -45,7 +38,7 @@ func (h ForMCP) Run(ctx context.Context, r driver.Request, each func(driver.Mess
 	return each(driver.Message{Payload: result, Last: true})
 }
 
-// PoolOfSession implements abilities.SessionHost.
+// PoolOfSession implements mcpserver.Host.
 func (h ForMCP) PoolOfSession(ctx context.Context, id string) string {
 	reader, ok := h.Host.(SessionReader)
 	if !ok {

@@ -4,11 +4,8 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/members"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
-
-var _ abilities.NodeDrainer = remote{}
 
 // Cluster implements ClusterReader.
 func (h remote) Cluster(ctx context.Context) (members.Cluster, error) {

@@ -11,7 +11,6 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/members"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -27,7 +26,8 @@ const (
 // drainingHost is a node that can drain the nodes of its cluster.
 type drainingHost interface {
 	backend.ClusterReader
-	abilities.NodeDrainer
+	DrainNode(ctx context.Context, id string) error
+	UndoDrain(ctx context.Context, id string) error
 }
 
 func (p *program) clusterDrainCommand() *cobra.Command {

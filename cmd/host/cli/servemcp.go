@@ -11,7 +11,6 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/mcpserver"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
 )
 
@@ -34,28 +33,28 @@ func (p *program) serveMCP(ctx context.Context, f callFlags, tools []string) err
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	var served error
-	begin := func(h mcpserver.Host) {
+	begin := func(h mcpserver.Host, start mcpserver.Start) {
 		beginning.Do(func() {
-			cfg.Host = h
+			cfg.Host, cfg.Start = h, start
 			serving.Go(func() { served = mcpserver.ServeStdio(ctx, cfg, p.stdin, p.stdout) })
 		})
 	}
 	late := &lateHost{settled: make(chan struct{})}
 	starting := envbuilder.WithObserver(ctx, func(string) (ended func()) {
 		late.hasBuilt.Store(true)
-		begin(late)
+		begin(late, late)
 		return func() {}
 	})
 	serving.Go(func() {
 		select {
 		case <-time.After(hostWait):
-			begin(late)
+			begin(late, late)
 		case <-late.settled:
 		}
 	})
 	err = p.call(starting, f, "", nil, func(ctx context.Context, h backend.Host, _ callFlags, _ string, _ []string) error {
 		late.settle(h, nil)
-		begin(backend.ForMCP{Host: h})
+		begin(backend.ForMCP{Host: h}, nil)
 		serving.Wait()
 		return output.UnlessDone(ctx, served)
 	})
@@ -73,9 +72,7 @@ type lateHost struct {
 	settled  chan struct{}
 }
 
-var _ abilities.LateHost = (*lateHost)(nil)
-
-// Await implements abilities.LateHost.
+// Await implements mcpserver.Start.
 func (l *lateHost) Await(ctx context.Context) error {
 	select {
 	case <-l.settled:
@@ -85,7 +82,7 @@ func (l *lateHost) Await(ctx context.Context) error {
 	}
 }
 
-// HasBuilt implements abilities.LateHost.
+// HasBuilt implements mcpserver.Start.
 func (l *lateHost) HasBuilt() bool { return l.hasBuilt.Load() }
 
 // settle records how the start has ended. Only its first call counts.

@@ -68,7 +68,7 @@ type Resumed struct {
 	// SparedUntil is the earliest time at which its cancel may kill the worker; zero: as for any call.
 	SparedUntil time.Time
 	// Reopen connects this host to the worker's run. It waits for the worker and the call's session.
-	Reopen func(context.Context) (driver.Running, error)
+	Reopen func(context.Context) (driver.Run, error)
 	// Released is called once, after the slot was released.
 	Released func()
 }

@@ -67,7 +67,7 @@ func readEnded(ctx context.Context, left leftCall) (*keptresults.Result, error) 
 	}
 	defer run.Cancel(context.Canceled)
 	for {
-		m, err := begunRun{run}.Recv(ctx)
+		m, err := recvBegun(ctx, run)
 		if err != nil || m.Last {
 			kept.Result, kept.Error = m.Payload, errdefs.ToProto(withoutWorker(err))
 			return kept, err
@@ -107,7 +107,7 @@ func (t *Table) fetch(left leftCall, e *results.Entry) {
 		return
 	}
 	defer run.Cancel(context.Canceled)
-	result, err := t.record(ctx, e, begunRun{run}.Recv)
+	result, err := t.record(ctx, e, func(ctx context.Context) (driver.Message, error) { return recvBegun(ctx, run) })
 	if left.Named && isCutShort(err) && !t.engine.Leaving() {
 		err = forRepeats(err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -47,7 +48,7 @@ func TestRepeatThatHasWaitedBeyondAResultsLifeDoesNotRun(t *testing.T) {
 			h := returningHolder{back: time.Now().Add(away)}
 			h.claim = replicated.Claim{Holder: replicated.Holder{Node: "holder"}, Ticket: uint64(max(time.Now().UnixNano(), 0)), Left: time.Minute}
 			nodes := &Locator{Peers: h, Members: func() []string { return []string{"holder"} }}
-			sessions := sessions.New(sessions.Engine{}, driver.NewMemoryRegistry(1), nil, 1, 0, hclog.NewNullLogger())
+			sessions := sessions.New(sessions.Engine{}, registry.NewLocal(1), nil, 1, 0, hclog.NewNullLogger())
 			table := New(Config{ResultTTL: 3 * time.Second, ResumeWait: time.Minute, Claims: h, Nodes: nodes}, Engine{}, sessions)
 			l := lookup{Table: table, Caller: Caller{Whole: t.Context(), Deadline: time.Now().Add(time.Hour)}}
 			_, err := l.follow(t.Context(), h.claim)

@@ -191,7 +191,7 @@ func (c *resumedCall) join(s *sessions.Entry) {
 }
 
 // reopen gives the call to this host's lane, under its session's present epoch.
-func (c *resumedCall) reopen(ctx context.Context) (driver.Running, error) {
+func (c *resumedCall) reopen(ctx context.Context) (driver.Run, error) {
 	r, g := c.request, c.grant
 	g.Pool().AwaitStart(ctx, g.Member())
 	inv := driver.Invocation{ID: r.CallID, Tool: r.Tool, Session: r.Session, Stream: r.Stream, Resume: true}
@@ -227,7 +227,7 @@ func (c *resumedCall) released() {
 
 // startWhenThawed starts a call, and tries again while the worker is fenced: the shim learns of the
 // node's lease a moment after the registry.
-func startWhenThawed(ctx context.Context, w driver.Worker, inv driver.Invocation) (driver.Running, error) {
+func startWhenThawed(ctx context.Context, w driver.Worker, inv driver.Invocation) (driver.Run, error) {
 	for end := time.Now().Add(thawWait); ; {
 		run, err := w.Start(ctx, inv)
 		if errdefs.ReasonOf(err) != errdefs.Fenced || !time.Now().Before(end) {
@@ -240,20 +240,16 @@ func startWhenThawed(ctx context.Context, w driver.Worker, inv driver.Invocation
 }
 
 // begunRun is the run of a call that has begun, even if this host's frame never reaches the worker.
-type begunRun struct{ driver.Running }
+type begunRun struct{ driver.Run }
 
-// End implements driver.Ender.
-func (r begunRun) End() error {
-	ender, ok := r.Running.(driver.Ender)
-	if !ok {
-		return nil
-	}
-	return asBegun(ender.End())
-}
+// End implements driver.Run.
+func (r begunRun) End() error { return asBegun(r.Run.End()) }
 
 // Recv implements driver.Running.
-func (r begunRun) Recv(ctx context.Context) (driver.Message, error) {
-	m, err := r.Running.Recv(ctx)
+func (r begunRun) Recv(ctx context.Context) (driver.Message, error) { return recvBegun(ctx, r.Run) }
+
+func recvBegun(ctx context.Context, run driver.Running) (driver.Message, error) {
+	m, err := run.Recv(ctx)
 	return m, asBegun(err)
 }
 

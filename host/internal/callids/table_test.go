@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -40,7 +41,7 @@ func inBubble(t *testing.T, test func(*rig)) {
 		var work sync.WaitGroup
 		defer work.Wait()
 		p := pool.New(pool.Config{Name: "ml"}.WithDefaults(time.Minute), pool.Env{Log: hclog.NewNullLogger()})
-		sessions := sessions.New(sessions.Engine{Pool: func(string) *pool.Pool { return p }}, driver.NewMemoryRegistry(10), nil, 10, 0, hclog.NewNullLogger())
+		sessions := sessions.New(sessions.Engine{Pool: func(string) *pool.Pool { return p }}, registry.NewLocal(10), nil, 10, 0, hclog.NewNullLogger())
 		cfg := callids.Config{ResultTTL: time.Hour, ResultMemory: 1 << 20, ResumeWait: time.Minute, AdoptWait: time.Second, MaxIDs: 10}
 		engine := callids.Engine{Go: work.Go, UntilStopping: context.WithCancel, Describe: func(context.Context, driver.Request) (bool, bool) { return true, false }}
 		r := &rig{T: t, sessions: sessions}
@@ -135,7 +136,7 @@ func TestLookupEndsAtTheMomentThatAWorkerListsTheID(t *testing.T) {
 
 type stoppedWorker struct{ driver.Worker }
 
-func (stoppedWorker) Start(context.Context, driver.Invocation) (driver.Running, error) {
+func (stoppedWorker) Start(context.Context, driver.Invocation) (driver.Run, error) {
 	return nil, driver.Draining()
 }
 

@@ -97,7 +97,7 @@ func (k *Keeper) FirstHookEnded(id driver.SessionID, isOpenHook bool) {
 // EndedCall is a call that has ended on its worker.
 type EndedCall struct {
 	Grant     *pool.Grant
-	Run       driver.Running
+	Run       driver.Run
 	Tool      string
 	Deadline  time.Time
 	ArrivedAt time.Time
@@ -153,12 +153,11 @@ func (k *Keeper) Ended(s Session, c EndedCall) *Pending {
 
 // mayHaveChanged reports whether a call may have changed a dict that still exists: the call's tool has begun, and its
 // worker hasn't died.
-func mayHaveChanged(run driver.Running) bool {
-	ender, ok := run.(driver.Ender)
-	if !ok {
-		return run != nil
+func mayHaveChanged(run driver.Run) bool {
+	if run == nil {
+		return false
 	}
-	err := ender.End()
+	err := run.End()
 	switch reason := errdefs.ReasonOf(err); {
 	case err == nil:
 		return true

@@ -9,7 +9,7 @@ import (
 )
 
 type endedRun struct {
-	driver.Running
+	driver.Run
 
 	end error
 }

@@ -22,8 +22,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/procrecords"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -43,7 +43,7 @@ func inBubble(t *testing.T, settings checkpoint.Settings, test func(r *rig)) {
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		log, life, registry := hclog.NewNullLogger(), lifetime.New(), checkpoint.NewLocal(0)
+		log, life, registry := hclog.NewNullLogger(), lifetime.New(), registry.NewLocal(0)
 		cfg := pool.Config{Name: "ml", Command: driver.Command{Path: "fake"}, Size: 1, Memory: settings}
 		p := pool.New(cfg.WithDefaults(time.Hour), pool.Env{Log: log, Go: life.Go})
 		record, err := registry.OpenSession(t.Context(), driver.Session{ID: "s", Pool: "ml"})
@@ -52,7 +52,7 @@ func inBubble(t *testing.T, settings checkpoint.Settings, test func(r *rig)) {
 		}
 		r := &rig{T: t, records: registry.Memories(), launcher: &hosttest.Launcher{}}
 		r.session = &session{record: record, pool: p, turn: make(chan struct{}, 1)}
-		r.Keeper = durability.New(durability.Config{Sessions: r.session, Registry: abilities.OfRegistry(registry), Lifetime: life, Log: log, Member: p.Member})
+		r.Keeper = durability.New(durability.Config{Sessions: r.session, Registry: registry, Lifetime: life, Log: log, Member: p.Member})
 		r.UseStore(&r.store)
 
 		var machine driver.MachineID
@@ -225,16 +225,16 @@ func (s *session) failSaveHook(err error) {
 }
 
 // launcher launches workers that grant each request about their memory.
-type launcher struct{ fakes *hosttest.Launcher }
+type launcher struct{ *hosttest.Launcher }
 
 func (l launcher) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
-	w, err := l.fakes.Launch(ctx, spec, serve)
+	w, err := l.Launcher.Launch(ctx, spec, serve)
 	return worker{w}, err
 }
 
 type worker struct{ driver.Worker }
 
-func (w worker) Start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
+func (w worker) Start(ctx context.Context, inv driver.Invocation) (driver.Run, error) {
 	if strings.HasPrefix(inv.Tool, checkpoint.ToolPrefix) && !pool.IsDone(w.Done()) {
 		return answered{}, nil
 	}
@@ -242,7 +242,9 @@ func (w worker) Start(ctx context.Context, inv driver.Invocation) (driver.Runnin
 }
 
 // answered is a run that has succeeded.
-type answered struct{ driver.Running }
+type answered struct{ driver.Run }
+
+func (answered) End() error { return nil }
 
 func (answered) Recv(context.Context) (driver.Message, error) { return driver.Message{Last: true}, nil }
 

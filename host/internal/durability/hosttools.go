@@ -134,7 +134,7 @@ func outlasting(ctx context.Context, grace time.Duration) (context.Context, cont
 }
 
 func (k *Keeper) readOpening(ctx context.Context, args []byte) (o opening, err error) {
-	if k.store == nil || k.records == nil {
+	if k.store == nil {
 		return o, errdefs.New(errdefs.Unimplemented, "this host has no store for the memory of sessions")
 	}
 	if len(args) > maxRequest || msgpack.Unmarshal(args, &o) != nil || o.Stay > math.MaxInt64 {

@@ -12,8 +12,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/tokenshare"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
@@ -23,7 +23,7 @@ const lookEvery = 250 * time.Millisecond
 // Config is what a Keeper needs of its host.
 type Config struct {
 	Sessions Sessions
-	Registry abilities.Registry
+	Registry registry.Registry
 	Lifetime *lifetime.Lifetime // owns the Keeper's goroutines
 	Log      hclog.Logger
 
@@ -38,8 +38,8 @@ type Config struct {
 // taken, when a session sleeps, and what a session is told of a loss.
 type Keeper struct {
 	sessions Sessions
-	can      abilities.Registry
-	records  checkpoint.Registry // nil if the host's registry can't store records of session memory
+	registry registry.Registry
+	records  checkpoint.Registry
 	lifetime *lifetime.Lifetime
 	log      hclog.Logger
 
@@ -74,7 +74,7 @@ type Keeper struct {
 // New returns a Keeper. The Keeper refuses all requests for session memory until UseStore has given it a store.
 func New(cfg Config) *Keeper {
 	k := &Keeper{
-		sessions: cfg.Sessions, can: cfg.Registry, records: cfg.Registry.Memories, lifetime: cfg.Lifetime, log: cfg.Log,
+		sessions: cfg.Sessions, registry: cfg.Registry, records: cfg.Registry.Memories(), lifetime: cfg.Lifetime, log: cfg.Log,
 		member: cfg.Member, lacksMemory: cfg.LacksMemory, closeHookWait: cfg.CloseHookWait, maxSessions: cfg.MaxSessions,
 		sharePerToken: cfg.SharePerToken, woken: make(chan struct{}, 1),
 	}
@@ -87,7 +87,7 @@ func New(cfg Config) *Keeper {
 func (k *Keeper) UseStore(s checkpoint.Store) { k.store = s }
 
 // HasStore reports whether sessions can have a memory on this host.
-func (k *Keeper) HasStore() bool { return k.store != nil && k.records != nil }
+func (k *Keeper) HasStore() bool { return k.store != nil }
 
 // IsMajorityEnding reports whether so many nodes stop or are down that checkpoints may soon be impossible.
 func (k *Keeper) IsMajorityEnding() bool { return k.store.IsMajorityEnding() }
@@ -125,9 +125,6 @@ func (k *Keeper) wake() {
 // Adopt returns the memory record of a session from the registry that this node starts to serve. If a worker of an earlier
 // host still has the session's dict, the Keeper tracks that dict from now on. Adopt doesn't block.
 func (k *Keeper) Adopt(s Session) checkpoint.Record {
-	if k.records == nil {
-		return checkpoint.Record{}
-	}
 	row, _ := k.records.Row(s.ID())
 	if !row.Exists() {
 		return row.Record

@@ -47,7 +47,7 @@ func (k *Keeper) SealForNode(ctx context.Context, s Session, m NodeMove) error {
 // returns other failures of the check only with RequireCheckpoint. Otherwise it just logs them, since node fetches any
 // missing data when the session wakes there.
 func (k *Keeper) checkRoom(ctx context.Context, id driver.SessionID, node string, how RoomCheck) error {
-	if k.records == nil || k.store == nil || how == IgnoreRoom {
+	if k.store == nil || how == IgnoreRoom {
 		return nil
 	}
 	row, _ := k.records.Row(id)

@@ -75,17 +75,13 @@ func (m *memory) receiveAnywhere(ctx context.Context, d *dict, row checkpoint.Ro
 // relayTargets lists the other nodes to which a checkpoint may be sent if this node's store refuses it. The nodes that
 // have the session's last checkpoint come first, since they have most chunks already.
 func (m *memory) relayTargets(row checkpoint.Row) []string {
-	can := m.keeper.can
 	if m.nextOwner != "" {
 		return []string{m.nextOwner}
 	}
-	if can.OwnerList == nil {
-		return nil
-	}
 	var holders, others []string
-	for _, o := range can.OwnerList.OtherOwners() {
+	for _, o := range m.keeper.registry.OtherOwners() {
 		switch {
-		case can.Stores != nil && can.Stores.HasFullStore(o.Node):
+		case m.keeper.registry.HasFullStore(o.Node):
 		case slices.Contains(row.Nodes, o.Node):
 			holders = append(holders, o.Node)
 		default:

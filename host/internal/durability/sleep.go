@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
@@ -115,8 +114,8 @@ func (k *Keeper) relieve(ctx context.Context, member *pool.Member, dicts []*dict
 	if limit <= 0 {
 		return
 	}
-	w, ok := member.Worker().(driver.Weigher)
-	if !ok {
+	w := member.Worker()
+	if w == nil {
 		return
 	}
 	used := float64(w.RSS())

@@ -12,13 +12,13 @@ import (
 )
 
 func (k *Keeper) stateDigest(ctx context.Context, id driver.SessionID) (uint64, error) {
-	state, err := k.can.States.State(ctx, id)
+	state, err := k.registry.State(ctx, id)
 	return digestOf(state), err
 }
 
 // hasState reports whether a session's state has any key. It also returns true if the state can't be read.
 func (k *Keeper) hasState(ctx context.Context, id driver.SessionID) bool {
-	state, err := k.can.States.State(ctx, id)
+	state, err := k.registry.State(ctx, id)
 	return err != nil || len(state) > 0
 }
 

@@ -43,9 +43,6 @@ func (k *Keeper) Stats() MemoryStats {
 		LostCalls: k.count.lostCalls.Load(), UncountedLosses: k.count.uncountedLosses.Load(),
 		ToolTime: time.Duration(k.count.toolTime.Load()), CheckpointTime: time.Duration(k.count.checkpointTime.Load()),
 	}
-	if k.records == nil {
-		return s
-	}
 	for _, row := range k.records.Rows() {
 		if k.sessions.Find(row.Session) == nil { // The session is on another node.
 			continue
@@ -92,9 +89,6 @@ type MemoryStatus struct {
 
 // Status describes the memory of a session of any node. It reports false if the session has never used its memory.
 func (k *Keeper) Status(s driver.Session, isOwnedElsewhere bool) (MemoryStatus, bool) {
-	if k.records == nil {
-		return MemoryStatus{}, false
-	}
 	row, _ := k.records.Row(s.ID)
 	if !row.Exists() {
 		return MemoryStatus{}, false
@@ -116,9 +110,6 @@ func (k *Keeper) Status(s driver.Session, isOwnedElsewhere bool) (MemoryStatus, 
 
 // SizeOf returns the size in bytes of a session's last checkpoint, or zero if the session has no checkpoint.
 func (k *Keeper) SizeOf(id driver.SessionID) int64 {
-	if k.records == nil {
-		return 0
-	}
 	row, _ := k.records.Row(id)
 	return row.Size
 }

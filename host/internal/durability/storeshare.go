@@ -42,10 +42,7 @@ func (k *Keeper) storeLimits() (use StoreUse, isWatched bool) {
 
 // countBytes is the Scan of Keeper.byOwner. It counts the checkpoints that this node holds.
 func (k *Keeper) countBytes(_ context.Context, add func(driver.SessionID, int64)) {
-	var self driver.Owner
-	if k.can.Owners != nil {
-		self, _ = k.can.Owners.Self()
-	}
+	self, _ := k.registry.Self()
 	rows := k.records.Rows()
 	for i := range rows {
 		if r := &rows[i]; r.Owner == self.Node || slices.Contains(r.Nodes, self.Node) {

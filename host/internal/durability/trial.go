@@ -52,7 +52,7 @@ type trialLoad struct {
 // NewTrial returns a Trial of a pool's checkpoints. It waits up to trialSaveWait for pending checkpoints.
 func (k *Keeper) NewTrial(ctx context.Context, pool string, others driver.ToolServer) *Trial {
 	t := &Trial{keeper: k, others: others}
-	if k.store == nil || k.records == nil {
+	if k.store == nil {
 		return t
 	}
 	k.awaitRecentChanges(ctx, pool, trialCheckpoints)
@@ -132,7 +132,7 @@ func (t *Trial) Load(ctx context.Context, w driver.Worker, id driver.SessionID) 
 
 func (t *Trial) load(ctx context.Context, w driver.Worker, l *trialLoad) error {
 	id := l.session
-	state, err := t.keeper.can.States.State(ctx, id)
+	state, err := t.keeper.registry.State(ctx, id)
 	if err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ func (k *Keeper) noteOffer(o offer) {
 // Reattached cleans up a worker that has survived an earlier host: it has the worker drop the dicts that no session of
 // this node uses. It doesn't block.
 func (k *Keeper) Reattached(w driver.Worker) {
-	if k.records == nil || len(k.records.Rows()) == 0 {
+	if len(k.records.Rows()) == 0 {
 		return
 	}
 	k.lifetime.Go(func() {

@@ -39,7 +39,7 @@ type doubtKey struct {
 // Doubt returns the Doubt for a call result that a reattached worker has kept from an earlier host, or nil if the result
 // needn't wait for a checkpoint. The engine calls Doubt before the worker is ready. It doesn't block.
 func (k *Keeper) Doubt(kept pool.Kept, call driver.KeptCall) *Doubt {
-	if call.Stay == 0 || k.records == nil || !k.isSync(kept.ID, call.Session) {
+	if call.Stay == 0 || !k.isSync(kept.ID, call.Session) {
 		return nil
 	}
 	d := &Doubt{keeper: k, key: doubtKey{call.Session, call.Stay}, settled: make(chan struct{})}

@@ -48,8 +48,7 @@ func (k *Keeper) noteUnloadable(s Session, cause error) {
 // awaitsNode reports whether all nodes that have a row's checkpoint are down. The session isn't marked as unloadable then:
 // the store's own statistics count this case, and the session recovers when one of the nodes returns.
 func (k *Keeper) awaitsNode(row checkpoint.Row) bool {
-	nodes := k.can.Nodes
-	return row.Owner != "" && nodes != nil && len(row.Nodes) > 0 && !slices.ContainsFunc(row.Nodes, nodes.Serves)
+	return row.Owner != "" && len(row.Nodes) > 0 && !slices.ContainsFunc(row.Nodes, k.registry.Serves)
 }
 
 // UnloadableWarning says how many sessions can't be loaded, and what to do. text is empty if there are none.

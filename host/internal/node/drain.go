@@ -10,7 +10,6 @@ import (
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/members"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/internal/sleep"
@@ -30,9 +29,7 @@ const (
 	renewedLately = 500 * time.Millisecond
 )
 
-var _ abilities.NodeDrainer = admin{}
-
-// DrainNode implements abilities.NodeDrainer.
+// DrainNode implements rpc.ClusterAdmin.
 func (a admin) DrainNode(ctx context.Context, id string) error {
 	registry := a.n.registry()
 	if err := registry.Consistent(ctx); err != nil {
@@ -52,7 +49,7 @@ func (a admin) DrainNode(ctx context.Context, id string) error {
 	return err
 }
 
-// UndoDrain implements abilities.NodeDrainer.
+// UndoDrain implements rpc.ClusterAdmin.
 func (a admin) UndoDrain(ctx context.Context, id string) error {
 	return a.n.registry().Records().Delete(ctx, replicated.Drains, id, replicated.AnyVersion)
 }

@@ -26,7 +26,7 @@ import (
 
 // Set is the pools of one host.
 type Set struct {
-	releaser driver.PoolReleaser // may be nil
+	releaser driver.Launcher // may be nil
 	lists    atomic.Pointer[lists]
 	begun    chan struct{} // closed by Run
 
@@ -50,7 +50,7 @@ type run struct {
 }
 
 // New returns a set in which the given pools serve. It starts nothing.
-func New(pools []*pool.Pool, releaser driver.PoolReleaser) *Set {
+func New(pools []*pool.Pool, releaser driver.Launcher) *Set {
 	s := &Set{releaser: releaser, begun: make(chan struct{}), runs: map[*pool.Pool]run{}}
 	s.store(pools, pools)
 	return s

@@ -74,7 +74,7 @@ func (l *Lifecycle) rejoinLastHome(s *Entry, record driver.Session, left driver.
 	defer cancel()
 	bound, err := l.registry.BindSession(ctx, record.ID, m.ID(), record.Epoch)
 	if err != nil || !l.MayGoOn() {
-		l.KillFor(m, "a session that lived there can't go on there")
+		m.Pool().KillFor(m, "a session that lived there can't go on there")
 		return
 	}
 	s.GoOn(bound, m)

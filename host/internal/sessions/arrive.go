@@ -58,7 +58,7 @@ type load struct {
 	*slot
 
 	entry    *Entry
-	running  driver.Running
+	running  driver.Run
 	deadline time.Time
 	limit    time.Duration
 	tellPool func(error)

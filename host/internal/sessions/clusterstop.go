@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/sleep"
@@ -39,11 +38,7 @@ func (l *Lifecycle) saveIdle(ctx context.Context, all []*Entry) {
 // SaveBacklog says what the cluster's nodes have yet to save.
 func (l *Lifecycle) SaveBacklog(ctx context.Context) checkpoint.Backlog {
 	b := checkpoint.Backlog{Hooks: l.hooksByNode(ctx), HasWorkers: map[string]bool{}, HookTime: l.cfg.SaveTimeout, TimeLeft: l.timeForSaves()}
-	registry, hasProcesses := l.registry.(driver.ProcessRegistry)
-	if !hasProcesses {
-		return b
-	}
-	processes, _ := registry.Processes(ctx) // Without the registry, no node can save anything.
+	processes, _ := l.registry.Processes(ctx) // Without the registry, no node can save anything.
 	for _, p := range processes {
 		b.HasWorkers[p.Owner.Node] = true
 	}
@@ -58,13 +53,13 @@ func (l *Lifecycle) hooksByNode(ctx context.Context) map[string]int {
 			saving[p.Name()] = true
 		}
 	}
-	if len(saving) == 0 || l.can.Memories == nil {
+	if len(saving) == 0 {
 		return nil
 	}
 	nodes := map[string]int{}
 	records, _ := l.registry.Sessions(ctx) // Without the registry, no node can save anything.
 	for _, r := range records {
-		if row, _ := l.can.Memories.Row(r.ID); saving[r.Pool] && r.Home != "" && !r.Local() && !row.Exists() {
+		if row, _ := l.registry.Memories().Row(r.ID); saving[r.Pool] && r.Home != "" && !r.Local() && !row.Exists() {
 			nodes[r.Owner.Node]++
 		}
 	}

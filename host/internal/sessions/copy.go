@@ -179,9 +179,6 @@ func (l *Lifecycle) CopyWithMemory(ctx context.Context, from, to driver.SessionI
 // copyInTurn copies the session s with its memory, and returns the copy's record. The caller holds the turn of s
 // exclusively.
 func (l *Lifecycle) copyInTurn(ctx context.Context, s *Entry, to driver.SessionID) (driver.Session, error) {
-	if l.can.Memories == nil {
-		return driver.Session{}, errdefs.New(errdefs.Unimplemented, "this host's registry can't copy sessions")
-	}
 	at, err := s.Await(ctx)
 	if err != nil {
 		return driver.Session{}, err

@@ -26,9 +26,6 @@ type endedKey struct {
 // keep copies the state of a session that is about to end. The copy lasts until drop is called. If the registry can't
 // return the state, keep stores nothing, and a close hook that asks for the state gets the registry's error.
 func (k *endedStates) keep(ctx context.Context, id driver.SessionID, epoch uint64) (drop func()) {
-	if k.states == nil {
-		return func() {}
-	}
 	state, err := k.states.State(ctx, id)
 	if err != nil {
 		return func() {}

@@ -128,8 +128,8 @@ func (t *Table) endExpired(ctx context.Context, s *Entry, x *expiry) {
 // tellExpired tells the registry that a session has expired. In a cluster, the write is conditional on the epoch that this
 // node knows: a session with a later epoch belongs to another owner, and may be in use there.
 func (t *Table) tellExpired(ctx context.Context, s *Entry) error {
-	if t.can.Expiry != nil && t.owners != nil {
-		return t.can.Expiry.ExpireSession(ctx, s.id, s.State().Record.Epoch)
+	if t.owners != nil {
+		return t.registry.ExpireSession(ctx, s.id, s.State().Record.Epoch)
 	}
 	return t.registry.CloseSession(ctx, s.id, asExpired)
 }

@@ -116,7 +116,7 @@ func (l *Lifecycle) handOverPool(ctx context.Context, pool string, ids []driver.
 		if len(targets) < len(batch) {
 			err = noRoom(pool, len(ids)+len(batch)-len(targets))
 		}
-		preferCheckpointHolders(l.can.Memories, batch, targets)
+		preferCheckpointHolders(l.registry.Memories(), batch, targets)
 		ended := make(chan struct{})
 		batches.Go(func() error {
 			defer close(ended)
@@ -203,10 +203,7 @@ func (l *Lifecycle) handOverAnywhere(ctx context.Context, pool string, id driver
 }
 
 func (l *Lifecycle) ownersWithPool(pool, except string) []driver.Owner {
-	if l.can.OwnerList == nil {
-		return nil
-	}
-	return slices.DeleteFunc(l.can.OwnerList.OtherOwners(), func(o driver.Owner) bool {
+	return slices.DeleteFunc(l.registry.OtherOwners(), func(o driver.Owner) bool {
 		offersPool := func(t driver.NodeTool) bool { return t.Node == o.Node && t.Pool == pool }
 		return o.Node == except || !slices.ContainsFunc(l.cfg.Catalog.All(), offersPool)
 	})

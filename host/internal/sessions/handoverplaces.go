@@ -10,9 +10,6 @@ import (
 // preferCheckpointHolders reorders places so that sessions go to nodes that already hold their checkpoints. The session
 // ids[i] goes to places[i]. Each node gets as many sessions as before, because the leader has reserved that much room.
 func preferCheckpointHolders(records checkpoint.Registry, ids []driver.SessionID, places []driver.Owner) {
-	if records == nil {
-		return
-	}
 	isSettled := make([]bool, len(places))
 	for i, id := range ids[:min(len(ids), len(places))] {
 		row, _ := records.Row(id) // a session that has ended has no nodes

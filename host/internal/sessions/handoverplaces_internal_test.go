@@ -6,11 +6,12 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/registry"
 )
 
 func TestHandOverSendsSessionsToTheirCheckpointsWithinTheReservedRoom(t *testing.T) {
 	t.Parallel()
-	registry := checkpoint.NewLocal(0)
+	registry := registry.NewLocal(0)
 	for id, holder := range map[driver.SessionID]string{"on n2": "n2", "on n3": "n3", "on n3 too": "n3"} {
 		s, err := registry.OpenSession(t.Context(), driver.Session{ID: id})
 		if err != nil {

@@ -142,7 +142,7 @@ func (t *Turn) hookPayload(ctx context.Context) ([]byte, error) {
 		Saved     []byte            `msgpack:"saved"` // nil: nothing was saved
 		TakenOver uint64            `msgpack:"taken_over,omitempty"`
 	}{map[string][]byte{}, t.entry.Saved(), t.takenOverAt}
-	if r := t.table.can.States; r != nil {
+	if r := t.table.registry; r != nil {
 		state, err := r.State(ctx, t.entry.id)
 		if err != nil {
 			return nil, err

@@ -53,15 +53,10 @@ func (t *Table) hasStoredData(ctx context.Context, id driver.SessionID) bool {
 	if s := t.Find(id); s != nil && (s.UsesMemory() || len(s.Saved()) > 0) {
 		return true
 	}
-	if t.can.Memories != nil {
-		if row, _ := t.can.Memories.Row(id); row.Exists() {
-			return true
-		}
+	if row, _ := t.registry.Memories().Row(id); row.Exists() {
+		return true
 	}
-	if t.can.States == nil {
-		return false
-	}
-	state, err := t.can.States.State(ctx, id)
+	state, err := t.registry.State(ctx, id)
 	return len(state) > 0 || (err != nil && !isGone(err))
 }
 

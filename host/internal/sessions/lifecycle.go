@@ -14,8 +14,8 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -23,8 +23,7 @@ import (
 type Config struct {
 	Node        string
 	Log         hclog.Logger
-	Registry    driver.Registry
-	RegistryCan abilities.Registry
+	Registry    registry.Registry
 	Owners      *Owners             // nil: there's only this node
 	Peers       driver.Peers        // set with Owners
 	Catalog     toolcatalog.Catalog // the tools of the other nodes
@@ -74,7 +73,6 @@ type Lifecycle struct {
 	stateWrites  stateWrites
 	adoptions    adoptions
 	shares       *shares
-	announcer    abilities.SessionAnnouncer // tells another node that a session is coming; nil: Spread moves no session
 
 	homeless <-chan *Entry // the sessions from TakeDeparted that need a home; nil: there are none
 	stuck    stuckCalls
@@ -93,20 +91,19 @@ func NewLifecycle(cfg Config, life *lifetime.Lifetime) *Lifecycle {
 	}
 	l.Table = newTable(Engine{
 		Pool: func(name string) *pool.Pool { return l.pools.Named(name) },
-		Kill: l.KillFor, NotifyMoved: l.notifyMoved, NotifyClosed: l.notifyClosed, NotifyExpired: l.notifyExpired,
+		Kill: func(m *pool.Member, why string) { m.Pool().KillFor(m, why) }, NotifyMoved: l.notifyMoved, NotifyClosed: l.notifyClosed, NotifyExpired: l.notifyExpired,
 		Rejoin: l.rejoinInBackground, Restore: l.restoreForEnd, Background: life.Background,
 	}, cfg)
 	l.isServing = func() bool { return life.Phase() == lifetime.Serving }
 	l.Memory = durability.New(durability.Config{
-		Sessions: durableSessions{l}, Registry: l.can, Lifetime: life, Log: l.log,
+		Sessions: durableSessions{l}, Registry: l.registry, Lifetime: life, Log: l.log,
 		Member:      func(id driver.WorkerID) *pool.Member { return l.pools.Member(id) },
 		LacksMemory: cfg.LacksMemory, CloseHookWait: CloseHookWait, MaxSessions: cfg.MaxSessions, SharePerToken: cfg.SharePerToken,
 	})
 	l.rest = l.giveUpWorker
 	l.engine.Memory = func(s *Entry) checkpoint.Record { return l.Memory.Adopt(Durable(s)) }
-	l.shares = newShares(l.can.Memories, cfg.MaxSessions)
-	l.announcer = abilities.OfPeers(cfg.Peers).Announcer
-	l.ended = &endedStates{states: l.can.States}
+	l.shares = newShares(l.registry.Memories(), cfg.MaxSessions)
+	l.ended = &endedStates{states: l.registry}
 	return l
 }
 
@@ -125,13 +122,6 @@ func (l *Lifecycle) Start(ctx context.Context) {
 	}
 }
 
-// KillFor ends a worker that runs calls which this node may not run any more. It doesn't block.
-func (l *Lifecycle) KillFor(m *pool.Member, why string) {
-	if rest := m.Pool().KillFor(m, why); rest != nil {
-		l.life.Background(rest)
-	}
-}
-
 // GiveUp disowns all sessions except local ones, because the node's lease is gone for good. It implements
 // host.Host.Disown.
 //
@@ -143,7 +133,7 @@ func (l *Lifecycle) GiveUp() {
 	forget := l.DisownAll()
 	for _, p := range l.pools.All() {
 		for _, m := range p.Bound() {
-			l.KillFor(m, "the node's lease is gone for good")
+			m.Pool().KillFor(m, "the node's lease is gone for good")
 		}
 	}
 	forget()

@@ -17,16 +17,9 @@ const closeHint = "close sessions, as with `snakepit sessions close --idle 30d` 
 // perToken returns how many sessions one token or JWT subject may have.
 func (t *Table) perToken() int64 { return max(int64(t.sharePerToken*float64(t.max)), 1) }
 
-func (t *Table) countSessions(ctx context.Context, add func(driver.SessionID, int64)) {
-	if t.can.SessionIDs != nil {
-		for id := range t.can.SessionIDs.SessionIDs() {
-			add(id, 1)
-		}
-		return
-	}
-	records, _ := t.registry.Sessions(ctx) // A registry that can't be read opens no session either.
-	for i := range records {
-		add(records[i].ID, 1)
+func (t *Table) countSessions(_ context.Context, add func(driver.SessionID, int64)) {
+	for id := range t.registry.SessionIDs() {
+		add(id, 1)
 	}
 }
 

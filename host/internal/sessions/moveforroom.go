@@ -44,7 +44,7 @@ func (l *Lifecycle) moveToRoom(ctx context.Context, s *Entry, why moveReason) (e
 // chooseRoom picks a node with room for the session's checkpoint, and prefers nodes that already hold that checkpoint. If
 // it returns a node, the caller must call shares.finish.
 func (l *Lifecycle) chooseRoom(id driver.SessionID) (driver.Owner, bool) {
-	row, _ := l.can.Memories.Row(id)
+	row, _ := l.registry.Memories().Row(id)
 	roomy := slices.DeleteFunc(l.ownersWithPool(row.Pool, ""), func(o driver.Owner) bool { return l.HasFullStore(o.Node) })
 	holders := slices.DeleteFunc(slices.Clone(roomy), func(o driver.Owner) bool { return !slices.Contains(row.Nodes, o.Node) })
 	if to, ok := l.shares.choose(wake{row: row, nodes: holders, mustLeave: true, at: time.Now()}); ok {

@@ -112,8 +112,8 @@ func (t *Table) LastStay(record driver.Session) (home driver.WorkerID, epoch uin
 // epoch, unless the session has lost its owner and has had no home since. Then the registry's LeftEpoch supplies the
 // epoch.
 func (t *Table) lastEpoch(record driver.Session) uint64 {
-	if t.can.LastEpochs != nil && record.Home == "" {
-		return cmp.Or(t.can.LastEpochs.LeftEpoch(record.ID), record.Epoch)
+	if record.Home == "" {
+		return cmp.Or(t.registry.LeftEpoch(record.ID), record.Epoch)
 	}
 	return record.Epoch
 }
@@ -176,10 +176,10 @@ func (t *Table) Admits(ctx context.Context, id driver.SessionID, epoch uint64) e
 // lastHome returns the previous home of a session that came to this node without a home. It returns the zero value if the
 // session can't return to that worker.
 func (t *Table) lastHome(record driver.Session) driver.Left {
-	if t.can.LastHomes == nil || record.Home != "" || t.lastHomesForgotten.Load() {
+	if record.Home != "" || t.lastHomesForgotten.Load() {
 		return driver.Left{}
 	}
-	return t.can.LastHomes.Left(record.ID)
+	return t.registry.Left(record.ID)
 }
 
 // ForgetLastHomes stops all sessions from returning to their last homes from now on. It's called when this node gives up

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -29,14 +30,8 @@ type Owners struct {
 	registry driver.Registry
 }
 
-// NewOwners returns the Owners of a cluster's registry, or nil if the registry serves a single node.
-func NewOwners(r driver.Registry) *Owners {
-	several, ok := r.(driver.OwnerRegistry)
-	if !ok {
-		return nil
-	}
-	return &Owners{several, r}
-}
+// NewOwners returns the Owners of a cluster's registry.
+func NewOwners(r registry.Registry) *Owners { return &Owners{r, r} }
 
 // Of returns this node's relation to a session with this owner, without any I/O. A session from a backup, or from before
 // the node joined a cluster, has the zero Owner. Such a session counts as owned here, but [Table.Owns] lets none of its
@@ -164,13 +159,9 @@ func (o *Owners) isOwnedHere(id driver.SessionID) bool {
 // wait to matter.
 func (l *Lifecycle) AwaitCurrentRegistry(ctx context.Context) error {
 	const catchUpWait = 2 * time.Second
-	r := l.can.Current
-	if r == nil {
-		return nil
-	}
 	bounded, cancel := context.WithTimeout(ctx, catchUpWait)
 	defer cancel()
-	err := r.Consistent(bounded)
+	err := l.registry.Consistent(bounded)
 	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
 		return errdefs.Wrap(errdefs.NoQuorum, err, "this node couldn't catch up with a majority of the others in time")
 	}

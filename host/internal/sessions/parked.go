@@ -16,7 +16,7 @@ const parkTime = 2 * time.Second
 
 // PassAfter releases the turn after a run has ended. If the worker never began the run, the turn is kept for Reenter
 // instead, so that the session's later calls don't overtake the retry.
-func (t *Turn) PassAfter(run driver.Running) {
+func (t *Turn) PassAfter(run driver.Run) {
 	if t == nil || !neverBegan(run) {
 		t.Pass()
 		return
@@ -25,12 +25,11 @@ func (t *Turn) PassAfter(run driver.Running) {
 	t.parked.Store(time.AfterFunc(parkTime, t.Pass))
 }
 
-func neverBegan(run driver.Running) bool {
-	ender, ok := run.(driver.Ender)
-	if !ok {
+func neverBegan(run driver.Run) bool {
+	if run == nil {
 		return false
 	}
-	err := ender.End()
+	err := run.End()
 	return err != nil && (errors.Is(err, driver.ErrRevoked) || calls.NeverReached(err))
 }
 

@@ -9,7 +9,7 @@ import (
 
 // HasFullStore reports whether a node, which may be this node, has no room for checkpoints. It does no I/O.
 func (l *Lifecycle) HasFullStore(node string) bool {
-	return l.can.Stores != nil && l.can.Stores.HasFullStore(node)
+	return l.registry.HasFullStore(node)
 }
 
 // WithRoom returns the offers of the nodes that have room for checkpoints.

@@ -107,7 +107,7 @@ func (s *slot) run(ctx context.Context, h Hook) error {
 }
 
 // start hands a hook to the worker.
-func (s *slot) start(ctx context.Context, inv driver.Invocation) (driver.Running, error) {
+func (s *slot) start(ctx context.Context, inv driver.Invocation) (driver.Run, error) {
 	if s.stopped != nil && !pool.IsDone(s.stopped) {
 		return nil, errdefs.New(errdefs.WorkerHung, "an earlier hook of the session doesn't stop")
 	}
@@ -120,7 +120,7 @@ func (s *slot) start(ctx context.Context, inv driver.Invocation) (driver.Running
 }
 
 // finish waits for the result of a hook. When ctx ends first, it cancels the hook.
-func (s *slot) finish(ctx context.Context, hook string, run driver.Running) ([]byte, error) {
+func (s *slot) finish(ctx context.Context, hook string, run driver.Run) ([]byte, error) {
 	result, err := calls.ReadHookResult(ctx, run)
 	if err == nil {
 		return result, nil
@@ -130,7 +130,7 @@ func (s *slot) finish(ctx context.Context, hook string, run driver.Running) ([]b
 
 // fail returns the caller's error for a hook that has failed or was cancelled. A hook that still runs keeps the slot until
 // it stops.
-func (s *slot) fail(ctx context.Context, hook string, run driver.Running, err error) error {
+func (s *slot) fail(ctx context.Context, hook string, run driver.Run, err error) error {
 	s.grant.NoteCrash(err)
 	err = hookFailed(hook, s.grant, err)
 	if !pool.IsDone(run.Done()) {
@@ -142,7 +142,7 @@ func (s *slot) fail(ctx context.Context, hook string, run driver.Running, err er
 // keep gives the slot to a hook that keeps running after its caller has returned. In the background, keep calls await,
 // which must return once the hook has ended or is cancelled. If a cancelled hook doesn't stop, its worker is killed, as
 // for a call.
-func (s *slot) keep(ctx context.Context, run driver.Running, await func()) {
+func (s *slot) keep(ctx context.Context, run driver.Run, await func()) {
 	life, stopped := s.lifecycle.life, make(chan struct{})
 	s.stopped = stopped
 	if s.turn != nil {
@@ -159,8 +159,8 @@ func (s *slot) keep(ctx context.Context, run driver.Running, await func()) {
 			s.grant.Reclaim(ctx, run, s.call.Tool, s.locate)
 		}
 		<-run.Done()
-		if ender, ok := run.(driver.Ender); ok && ender.End() != nil { // The hook's exception may taint the worker.
-			s.grant.Pool().CheckException(s.grant.Member(), errdefs.Of(ender.End()))
+		if err := run.End(); err != nil { // The hook's exception may taint the worker.
+			s.grant.Pool().CheckException(s.grant.Member(), errdefs.Of(err))
 		}
 	})
 }

@@ -26,7 +26,7 @@ const (
 // pool's sessions, or no room for checkpoints. It reports whether the session has moved. If not, even after a failed move,
 // the call runs here. For a session that is awake, Spread costs only two map look-ups.
 func (l *Lifecycle) Spread(ctx context.Context, r *driver.Request) (hasMoved bool) {
-	if r.Session == "" || l.announcer == nil {
+	if r.Session == "" || l.cfg.Peers == nil {
 		return false
 	}
 	s := l.Find(r.Session)
@@ -79,7 +79,7 @@ func (l *Lifecycle) sleeps(s *Entry) bool {
 
 // chooseNode picks the node for a session among those that could run its call.
 func (l *Lifecycle) chooseNode(r *driver.Request, now time.Time) (driver.Owner, bool) {
-	row, _ := l.can.Memories.Row(r.Session)
+	row, _ := l.registry.Memories().Row(r.Session)
 	// The error is ignored: a tool's name can't be ambiguous within one pool.
 	offers, _ := l.cfg.Catalog.Offers(driver.Request{Tool: r.Tool, Pool: row.Pool})
 	nodes := slices.DeleteFunc(l.ownersWithPool(row.Pool, ""), func(o driver.Owner) bool {
@@ -99,7 +99,7 @@ func (l *Lifecycle) spreadTo(ctx context.Context, s *Entry, to driver.Owner) err
 	}
 	err := errTooBusy // Another call has woken the session meanwhile.
 	if l.sleeps(s) {
-		err = l.announcer.AnnounceSession(ctx, to.Node, s.id, s.Pool().Name())
+		err = l.cfg.Peers.AnnounceSession(ctx, to.Node, s.id, s.Pool().Name())
 	}
 	if err != nil {
 		s.PassUnused()
@@ -113,13 +113,13 @@ func (l *Lifecycle) spreadTo(ctx context.Context, s *Entry, to driver.Owner) err
 // balance its load.
 func (l *Lifecycle) announce(ctx context.Context, id driver.SessionID, node string) {
 	p := l.PoolOf(id)
-	if l.announcer == nil || p == nil {
+	if l.cfg.Peers == nil || p == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, spreadWait)
 	defer cancel()
 	// The error is ignored: an older node never spreads sessions, and the move itself reports any other fault.
-	_ = l.announcer.AnnounceSession(ctx, node, id, p.Name())
+	_ = l.cfg.Peers.AnnounceSession(ctx, node, id, p.Name())
 }
 
 // Expect notes that another node is about to move a session here. Spread then leaves that session on this node for a

@@ -42,10 +42,10 @@ func (r *stateReaders) expectsRead(id driver.SessionID) bool {
 // session's turn until its tool has stopped. That isn't so for a concurrent session, or while an earlier call's write is
 // under way, so those cases return nil.
 func (l *Lifecycle) CarriedState(ctx context.Context, id driver.SessionID, epoch uint64) []byte {
-	if epoch == 0 || l.can.States == nil || !l.stateReaders.expectsRead(id) || l.Concurrent(id) || len(l.stateWrites.of(id)) > 0 {
+	if epoch == 0 || !l.stateReaders.expectsRead(id) || l.Concurrent(id) || len(l.stateWrites.of(id)) > 0 {
 		return nil
 	}
-	state, err := l.readState(ctx, stateAccess{registry: l.can.States, session: id, epoch: epoch})
+	state, err := l.readState(ctx, stateAccess{registry: l.registry, session: id, epoch: epoch})
 	if err != nil || sizeOfState(state) > maxCarriedState {
 		return nil // the tool gets the error when it asks
 	}

@@ -22,10 +22,7 @@ type stateAccess struct {
 
 // stateAccess returns the session and epoch of the tool that is calling GetState or SetState.
 func (l *Lifecycle) stateAccess(ctx context.Context) (stateAccess, error) {
-	r := l.can.States
-	if r == nil {
-		return stateAccess{}, errdefs.New(errdefs.Unimplemented, "this host's registry keeps no state of sessions")
-	}
+	r := l.registry
 	if id, epoch := pool.LineageOf(ctx).Caller(); epoch != 0 {
 		if kept := l.ended.find(id, epoch); kept != nil {
 			return stateAccess{registry: kept, session: id, epoch: epoch, ended: true}, nil

@@ -13,9 +13,9 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/tokenshare"
 	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/internal/abilities"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -27,8 +27,7 @@ var errClosed = errors.New("session was closed meanwhile")
 // Table holds the sessions that this host has in use. A call finds a known session in the table without taking a lock.
 type Table struct {
 	engine   Engine
-	registry driver.Registry
-	can      abilities.Registry
+	registry registry.Registry
 	ended    *endedStates // the state of ended sessions, for their close hooks; nil: no state is kept
 	saved    *savedStore
 	departed departedStore
@@ -96,13 +95,13 @@ type Engine struct {
 
 // New returns an empty table for at most limit sessions. saved is the most bytes that another node may send ahead for one
 // session that moves here.
-func New(e Engine, r driver.Registry, o *Owners, limit, saved int, log hclog.Logger) *Table {
-	return newTable(e, Config{Registry: r, RegistryCan: abilities.OfRegistry(r), Owners: o, MaxSessions: limit, MaxSaved: saved, Log: log})
+func New(e Engine, r registry.Registry, o *Owners, limit, saved int, log hclog.Logger) *Table {
+	return newTable(e, Config{Registry: r, Owners: o, MaxSessions: limit, MaxSaved: saved, Log: log})
 }
 
 func newTable(e Engine, cfg Config) *Table {
 	t := &Table{
-		engine: e, registry: cfg.Registry, can: cfg.RegistryCan, owners: cfg.Owners, log: cfg.Log,
+		engine: e, registry: cfg.Registry, owners: cfg.Owners, log: cfg.Log,
 		saved: newSavedStore(cfg.MaxSaved, cfg.MaxSessions), max: int64(cfg.MaxSessions), hasDueJob: cfg.HasDueJob,
 		mayHaveJob: cfg.MayHaveJob, sharePerToken: cmp.Or(cfg.SharePerToken, 1),
 		isServing: func() bool { return true }, overdue: overdueSessions{entries: newInbox[*Entry](), poolless: newInbox[driver.SessionID]()},

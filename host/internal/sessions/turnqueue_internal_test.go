@@ -8,13 +8,14 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/registry"
 )
 
 func TestTurnThatComesAsItsWaiterLeavesIsPassedOn(t *testing.T) {
 	t.Parallel()
 	cfg := pool.Config{Name: "p", Command: driver.Command{Path: "fake"}, Size: 1, QueueSize: 10}.WithDefaults(time.Hour)
 	p := pool.New(cfg, pool.Env{Node: "n", Log: hclog.NewNullLogger()})
-	table := New(Engine{}, driver.NewMemoryRegistry(0), nil, 10, 0, hclog.NewNullLogger())
+	table := New(Engine{}, registry.NewLocal(0), nil, 10, 0, hclog.NewNullLogger())
 	s, err := table.findOrAdd("s", p)
 	if err != nil {
 		t.Fatal(err)

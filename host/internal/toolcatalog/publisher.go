@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/abilities"
+	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -23,16 +23,15 @@ const (
 
 // Publisher tells the registry which tools this node offers, in the background.
 type Publisher struct {
-	registry driver.ToolRegistry // nil: the registry keeps no tools
-	owners   driver.OwnerRegistry
+	registry registry.Registry
 	tools    func() []driver.OfferedTool
 	log      hclog.Logger
 	changed  chan struct{} // holds a token when the tools may have changed
 }
 
 // NewPublisher makes a publisher for the tools that a function lists. It starts nothing.
-func NewPublisher(can abilities.Registry, tools func() []driver.OfferedTool, log hclog.Logger) *Publisher {
-	return &Publisher{registry: can.Tools, owners: can.Owners, tools: tools, log: log, changed: make(chan struct{}, 1)}
+func NewPublisher(r registry.Registry, tools func() []driver.OfferedTool, log hclog.Logger) *Publisher {
+	return &Publisher{registry: r, tools: tools, log: log, changed: make(chan struct{}, 1)}
 }
 
 // Wake says that the tools may have changed; it doesn't block.
@@ -47,9 +46,6 @@ func (p *Publisher) Wake() {
 // registered anew. Before the first change it writes nothing: until a pool has a worker,
 // the tools of this node's earlier start are the better guess.
 func (p *Publisher) Run(ctx context.Context) {
-	if p.registry == nil {
-		return
-	}
 	var published []driver.OfferedTool
 	var publishedAs driver.Owner
 	for p.await(ctx, publishedAs) && sleep.For(ctx, offerDelay) {
@@ -69,14 +65,16 @@ func (p *Publisher) Run(ctx context.Context) {
 // await waits for a change of the tools, or of the owner that they were published as. It
 // returns false when ctx has ended.
 func (p *Publisher) await(ctx context.Context, as driver.Owner) bool {
-	every := time.NewTicker(offerRetry)
-	defer every.Stop()
+	var every <-chan time.Time
+	if as != (driver.Owner{}) {
+		every = time.Tick(offerRetry)
+	}
 	for {
 		select {
 		case <-p.changed:
 			return true
-		case <-every.C:
-			if as != (driver.Owner{}) && p.self() != as {
+		case <-every:
+			if p.self() != as {
 				return true
 			}
 		case <-ctx.Done():
@@ -94,10 +92,8 @@ func (p *Publisher) drainWakeups() {
 }
 
 // self is this node's present registration; zero: none.
-func (p *Publisher) self() (self driver.Owner) {
-	if p.owners != nil {
-		self, _ = p.owners.Self()
-	}
+func (p *Publisher) self() driver.Owner {
+	self, _ := p.registry.Self()
 	return self
 }
 
