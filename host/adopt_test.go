@@ -54,7 +54,7 @@ func bubbleOfHeirs(t *testing.T, wait time.Duration, test func(h *heirs)) {
 func (h *heirs) die() {
 	h.Helper()
 	h.fail("n1")
-	h.rigs["n1"].Leave()
+	h.rigs["n1"].Handover().Leave()
 	if err := h.rigs["n1"].stop(); err != nil {
 		h.Fatal(err)
 	}
@@ -244,7 +244,7 @@ func TestSessionDoesNotRejoinItsWorkerAfterADisown(t *testing.T) {
 		h.opened("a", "n1")
 		was := h.home()
 		h.die()
-		h.rigs["n2"].Disown()
+		h.rigs["n2"].Peer().Disown()
 		h.rehome("a", "n2")
 		if c := h.rigs["n2"].inSession("a"); c.Worker() == was {
 			h.Errorf("it ran on %s", was)
@@ -267,7 +267,7 @@ func TestRestartedNodeBindsSessionsToTheirLastHomes(t *testing.T) {
 			c.Node, c.Registry, c.Peers = "n1", m, m.Peers()
 			l.Inherit(last.launcher)
 		})
-		m.OnOwner = next.OwnerChanged
+		m.OnOwner = next.Peer().OwnerChanged
 		m.Serve(next.Host)
 		h.rigs["n1"] = next
 		<-next.Seated()
@@ -307,7 +307,7 @@ func TestDisownEndsWorkersThatAreNotReattachedYet(t *testing.T) {
 		h.stuck()
 		h.rehome("a", "n2")
 		synctest.Wait()
-		took := timed(heir.Disown)
+		took := timed(heir.Peer().Disown)
 		if got := len(heir.Workers("")); got != size || took > 0 {
 			h.Errorf("%d workers, want the %d of the pool's own; it took %s", got, size, took)
 		}
@@ -322,7 +322,7 @@ func TestDisownPreventsFurtherAdoptions(t *testing.T) {
 		h.die()
 		h.rehome("a", "n2")
 		time.Sleep(100 * time.Millisecond)
-		if took := timed(heir.Disown); took > 0 {
+		if took := timed(heir.Peer().Disown); took > 0 {
 			h.Errorf("it took %s", took)
 		}
 		time.Sleep(time.Minute)
@@ -360,7 +360,7 @@ func TestHandOverWaitsForTheAdoptionOfTheSessionsWorker(t *testing.T) {
 		third := h.cluster.Add("n3")
 		self, _ := third.Self()
 		if took := timed(func() {
-			if err := h.rigs["n2"].HandOverSession(h.Context(), "a", self); err != nil {
+			if err := h.rigs["n2"].Peer().HandOverSession(h.Context(), "a", self); err != nil {
 				h.Error(err)
 			}
 		}); took != 100*time.Millisecond {

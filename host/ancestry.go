@@ -38,19 +38,6 @@ func WithCallOf(ctx, tool context.Context) context.Context {
 	return pool.WithLineage(ctx, line)
 }
 
-// findCallers looks on this node for the callers that another node has named, and returns a
-// context that knows their slots. Otherwise a call could wait for a slot that its own caller
-// holds.
-func (h *Host) findCallers(ctx context.Context) context.Context {
-	line := pool.LineageOf(ctx)
-	for _, c := range line.Named() {
-		if here := h.callOn(c); here != nil {
-			return pool.WithLineage(ctx, line.Within(here))
-		}
-	}
-	return ctx
-}
-
 // callOn is the lineage within a call on a worker of this node; nil: there's no such call.
 func (h *Host) callOn(c driver.RunningCall) *pool.Lineage {
 	for _, p := range h.pools.All() {

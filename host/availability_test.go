@@ -57,7 +57,7 @@ func TestLocalSessionOutlivesTheLossOfItsNodesLease(t *testing.T) {
 		running := r.open(driver.Request{Tool: "work", Session: "l"})
 		other := r.open(driver.Request{Tool: "busy", Session: "s"})
 		n.members["n1"].SetLease(false)
-		r.Disown()
+		r.Peer().Disown()
 		<-r.launcher.Worker(other.Worker()).Done()
 		if _, err := running.Recv(n.Context()); err != nil {
 			n.Errorf("its call was ended: %v", err)
@@ -74,7 +74,7 @@ func TestLocalSessionStaysWhenItsNodeHandsOver(t *testing.T) {
 	bubbleOfOwners(t, 2, nil, func(n *owners) {
 		n.localOn("l", "n1")
 		n.opened("s", "n1")
-		moved, left, err := n.rigs["n1"].HandOver(n.Context())
+		moved, left, err := n.rigs["n1"].Peer().HandOverAll(n.Context())
 		if moved != 1 || left != 0 || err != nil {
 			n.Errorf("moved %d, left %d, %v", moved, left, err)
 		}
@@ -82,7 +82,7 @@ func TestLocalSessionStaysWhenItsNodeHandsOver(t *testing.T) {
 			n.Errorf("n1 owns %v", owned)
 		}
 		to, _ := n.members["n2"].Self()
-		n.rigs["n1"].wantReason(n.rigs["n1"].HandOverSession(n.Context(), "l", to), errdefs.Conflict)
+		n.rigs["n1"].wantReason(n.rigs["n1"].Peer().HandOverSession(n.Context(), "l", to), errdefs.Conflict)
 		n.rigs["n1"].must(driver.Request{Tool: "echo", Session: "l"})
 	})
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
-	"github.com/snakepit-go/snakepit/host/internal/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -28,26 +27,22 @@ func (h *Host) newCallIDs() *callids.Table {
 	}
 	engine := callids.Engine{
 		Go: h.life.Go, Stopping: h.life.Stopping(), UntilStopping: h.life.UntilStopping,
-		Leaving: h.life.IsLeaving, Describe: h.describe, Tools: h.allTools, IsLocal: h.isLocal, RunsElsewhere: h.runsElsewhere, Resume: h.takeResumed,
-		AwaitOwnSession: h.awaitOwnSession, SendJob: h.routes.sendJob, AwaitStop: h.awaitStop, Explain: h.resumables.Explain, Doubt: h.doubt,
+		Leaving: h.life.IsLeaving, Describe: h.resolver.describe, Tools: h.allTools, IsLocal: h.isLocal, RunsElsewhere: h.runsElsewhere, Resume: h.handover.takeResumed,
+		AwaitOwnSession: h.awaitOwnSession, SendJob: h.routes.sendJob, AwaitStop: h.awaitStop, Explain: h.handover.resumables.Explain, Doubt: h.handover.doubt,
 	}
 	return callids.New(cfg, engine, h.sessions.Table)
 }
 
-// KeptResults gives package embed the results of named calls, which it passes to the next process, to
-// another node or to the disk.
-func (h *Host) KeptResults() *keptresults.Store { return h.callIDs.Kept() }
-
-func (h *Host) describe(ctx context.Context, r driver.Request) (inPool, idempotent bool) {
-	t, err := h.resolve(ctx, r)
+func (s *resolver) describe(ctx context.Context, r driver.Request) (inPool, idempotent bool) {
+	t, err := s.resolve(ctx, r)
 	if err != nil {
 		return false, r.Idempotent
 	}
 	return t.pool != nil, r.Idempotent || t.tool.Idempotent
 }
 
-func (h *Host) isIdempotent(ctx context.Context, r driver.Request) bool {
-	_, idempotent := h.describe(ctx, r)
+func (s *resolver) isIdempotent(ctx context.Context, r driver.Request) bool {
+	_, idempotent := s.describe(ctx, r)
 	return idempotent
 }
 
@@ -69,10 +64,11 @@ func (h *Host) runsElsewhere(ctx context.Context, id driver.SessionID) bool {
 }
 
 // openByID is openHere for a call whose caller has given it an id.
-func (h *Host) openByID(o opening, c *Call) error {
+func (c *Call) openByID(o opening) error {
+	h := c.host
 	if c.op == calls.Run {
 		h.callIDs.Note(c.id)
-		return h.openRun(o, c)
+		return c.openRun(o)
 	}
 	if c.isLookup() { // it runs nothing, and no other node has the call
 		o.admission = lifetime.WhileDraining
@@ -81,9 +77,9 @@ func (h *Host) openByID(o opening, c *Call) error {
 		return err
 	}
 	resumable := c.enterResumable()
-	reading, err := h.readByID(o, c)
+	reading, err := c.readByID(o)
 	if err != nil {
-		h.leaveResumable(resumable)
+		h.handover.leaveResumable(resumable)
 		h.life.Exit()
 		return err
 	}
@@ -101,14 +97,14 @@ func (h *Host) openByID(o opening, c *Call) error {
 			c.req.Tool = askedTool
 			again, cancel := furtherOpening(ctx, o.whole)
 			defer cancel()
-			if err := h.openByID(again, c); err != nil {
+			if err := c.openByID(again); err != nil {
 				return c.locate(err)
 			}
 			return nil
 		}
 	}
 	c.req.Tool = reading.Tool
-	c.target.tool = &driver.Tool{Name: reading.Tool, Idempotent: c.isClaimed && c.req.Stream && h.isIdempotent(o.wait, c.req)}
+	c.target.tool = &driver.Tool{Name: reading.Tool, Idempotent: c.isClaimed && c.req.Stream && h.resolver.isIdempotent(o.wait, c.req)}
 	if !c.isClaimed {
 		c.retryStart = nil
 	}
@@ -137,26 +133,26 @@ func (a *attempt) mayTakeOver(err error) bool {
 }
 
 // readByID joins the call with c's id, or runs it first.
-func (h *Host) readByID(o opening, c *Call) (callids.Reading, error) {
-	if err := h.awaitOwnSession(o.wait, c.req); err != nil {
+func (c *Call) readByID(o opening) (callids.Reading, error) {
+	if err := c.host.awaitOwnSession(o.wait, c.req); err != nil {
 		return callids.Reading{}, err
 	}
 	start := func(ctx context.Context, d callids.Detached) (callids.Run, error) {
-		run := h.newDetached(d)
+		run := c.host.newDetached(d)
 		run.hasDefaultDeadline = c.hasDefaultDeadline
 		run.span, run.borrowsSpan = c.span, true
-		err := h.openRun(acceptedOpening(ctx), run)
+		err := run.openRun(acceptedOpening(ctx))
 		c.poolOfRun.Store(run.target.pool)
 		return run.opened(err)
 	}
-	return h.callIDs.Open(o.wait, callids.Caller{Request: c.req, Deadline: c.ctx.deadline, Whole: o.whole, FromPeer: c.isForwarded, Digest: c.digest, Start: start})
+	return c.host.callIDs.Open(o.wait, callids.Caller{Request: c.req, Deadline: c.ctx.deadline, Whole: o.whole, FromPeer: c.isForwarded, Digest: c.digest, Start: start})
 }
 
 // awaitOwnSession waits until this node has the recorded session of a request, with the calls of its
 // last home, because that worker may still be adopted, or its node may come back. It fails with
 // session_moved if another node gets the session.
 func (h *Host) awaitOwnSession(ctx context.Context, r driver.Request) error {
-	if h.recorded(ctx, r.Session) == nil || h.hostTool(ctx, r) != nil { // a host tool runs on any node
+	if h.resolver.recorded(ctx, r.Session) == nil || h.resolver.hostTool(ctx, r) != nil { // a host tool runs on any node
 		return nil
 	}
 	moved := func() bool { return h.routes.isElsewhere(ctx, r.Session) }

@@ -5,19 +5,13 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // clock is the time since the host's epoch, and never zero. It's read three times a call;
 // time.Now would cost twice as much.
 func (h *Host) clock() time.Duration { return time.Since(h.epoch) }
-
-// countArrival counts a call that has found its pool.
-func (c *Call) countArrival() {
-	if p := c.target.pool; p != nil {
-		p.Calls().Arrive(c.req.PayloadSize())
-	}
-}
 
 // countStart counts an attempt at its worker, and a call's first attempt also at its pool.
 func (a *attempt) countStart() {
@@ -64,3 +58,7 @@ func (c *Call) reportFailure(err error) {
 		c.host.cfg.OnFailure(c.where(), err)
 	}
 }
+
+// namesRelay reports whether the call is a message to an MCP server. Users haven't made such a call, and its
+// sender cancels it as soon as another node has answered. So no figure, list or trace has it.
+func (c *Call) namesRelay() bool { return c.req.Pool == "" && toolhints.IsRelay(c.req.Tool) }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
@@ -33,26 +32,6 @@ func (c *Call) finishSpan(err error) {
 		where.Pool = p.Name()
 	}
 	c.span.Finish(where, err)
-}
-
-// checkout waits for a worker, under a span of its own.
-func (c *Call) checkout(ctx context.Context, turn *sessions.Turn, t *pool.Ticket) (*pool.Grant, error) {
-	span := c.span.Child("queue")
-	g, err := c.target.pool.Checkout(ctx, turn.Placement(), t)
-	if span != nil {
-		span.Finish(errdefs.Where{}, err)
-	}
-	return g, err
-}
-
-// startRun hands the call to a worker. The span is nil unless the call is sampled.
-func (c *Call) startRun(ctx context.Context, worker driver.Worker, inv driver.Invocation) (driver.Run, *tracing.Span, error) {
-	span := c.span.Child("run")
-	if span != nil {
-		inv.Metadata = span.InjectForWorker(inv.Metadata)
-	}
-	run, err := worker.Start(ctx, inv)
-	return run, span, err
 }
 
 // finishSpan ends the span of an attempt whose run is done. A run that was revoked has none.

@@ -9,9 +9,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 )
 
-// UseCarrier lets package embed hold other nodes' calls back in an upgrade, like those of HTTP. It's called before Run.
-func (h *Host) UseCarrier(c *carry.Carrier) { h.carrier = c }
-
 // standInFor returns a Call that only stands for a carried call. Each leg on this host is a Call of its own.
 func (h *Host) standInFor(carried *carry.Call, err error) (*Call, error) {
 	if err != nil {
@@ -29,7 +26,7 @@ type carriedEngine struct{ host *Host }
 func (e carriedEngine) Open(ctx context.Context, r driver.Request) (carry.Leg, error) {
 	ctx, c := e.host.newCall(ctx, r)
 	c.isCarriedLeg = true
-	c, err := e.host.start(ctx, c)
+	c, err := c.start(ctx)
 	return carriedLeg{c}, err
 }
 
@@ -45,7 +42,7 @@ type forwardedEngine struct {
 }
 
 func (e forwardedEngine) Open(ctx context.Context, _ driver.Request) (carry.Leg, error) {
-	c, err := e.host.startForwarded(ctx, e.call)
+	c, err := e.host.peer.start(ctx, e.call)
 	return carriedLeg{c}, err
 }
 

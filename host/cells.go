@@ -21,10 +21,10 @@ import (
 // to a call_timeout that the operator hasn't set, up to stream_timeout. The cell's worker is told which limit applies.
 func (c *Call) cellDeadline(ctx context.Context, own deadline) deadline {
 	h := c.host
-	if _, hasDeadline := ctx.Deadline(); hasDeadline || !h.isCell(ctx, c.req) {
+	if _, hasDeadline := ctx.Deadline(); hasDeadline || !h.resolver.isCell(ctx, c.req) {
 		return own
 	}
-	if !c.isLong() && h.letsCellsAsk() {
+	if !c.isLong() && h.cfg.letsCellsAsk() {
 		asked := cells.AskedTime(c.req)
 		own.knob = cells.DefaultLimit
 		switch {
@@ -41,24 +41,24 @@ func (c *Call) cellDeadline(ctx context.Context, own deadline) deadline {
 
 // isExtended reports whether cellDeadline has added to the call's deadline.
 func (c *Call) isExtended() bool {
-	return c.host.letsCellsAsk() && !c.isLong() && c.req.Metadata[cells.LimitKey] != "" && cells.AskedTime(c.req) > 0
+	return c.host.cfg.letsCellsAsk() && !c.isLong() && c.req.Metadata[cells.LimitKey] != "" && cells.AskedTime(c.req) > 0
 }
 
-func (h *Host) letsCellsAsk() bool {
-	return h.cfg.DefaultCallTimeout && h.cfg.StreamTimeout > h.cfg.CallTimeout
+func (cfg *Config) letsCellsAsk() bool {
+	return cfg.DefaultCallTimeout && cfg.StreamTimeout > cfg.CallTimeout
 }
 
 // isCell reports whether a call of cells.Tool goes to an interpreter, here or on another node. It waits for no pool.
-func (h *Host) isCell(ctx context.Context, r driver.Request) bool {
-	if h.hostTool(ctx, r) != nil {
+func (s *resolver) isCell(ctx context.Context, r driver.Request) bool {
+	if s.hostTool(ctx, r) != nil {
 		return false
 	}
 	name := r.Pool
-	if p := h.sessions.PoolOf(r.Session); p != nil {
+	if p := s.sessions.PoolOf(r.Session); p != nil {
 		name = cmp.Or(name, p.Name())
 	}
 	isOrdinary := false // A pool here has such a tool, so its calls needn't search the catalog.
-	for _, p := range h.pools.Serving() {
+	for _, p := range s.pools.Serving() {
 		if name != "" && name != p.Name() {
 			continue
 		}
@@ -69,7 +69,7 @@ func (h *Host) isCell(ctx context.Context, r driver.Request) bool {
 			isOrdinary = true
 		}
 	}
-	return !isOrdinary && slices.ContainsFunc(h.catalog.Named(r.Tool), func(t driver.NodeTool) bool {
+	return !isOrdinary && slices.ContainsFunc(s.catalog.Named(r.Tool), func(t driver.NodeTool) bool {
 		return (name == "" || name == t.Pool) && toolhints.Of(t.Tool).Cell
 	})
 }
@@ -104,17 +104,17 @@ func withEntry(metadata map[string]string, key, value string) map[string]string 
 // replaces no worker.
 func (h *Host) described(conf *pool.Config, t driver.Tool) driver.Tool {
 	if conf.Interpreter && t.Name == cells.Tool {
-		t.Description += "\n\n" + h.describeCellTime(conf) + " " + h.describeHostTools(conf)
+		t.Description += "\n\n" + h.cfg.describeCellTime(conf) + " " + h.describeHostTools(conf)
 	}
 	return t
 }
 
-func (h *Host) describeCellTime(conf *pool.Config) string {
-	text := fmt.Sprintf("A cell is stopped after about %g s, whatever its `timeout`.", h.cfg.CallTimeout.Seconds())
-	if h.letsCellsAsk() {
-		text = fmt.Sprintf("A cell is stopped after about %g s, unless its `timeout` asks for more", h.cfg.CallTimeout.Seconds())
-		if h.cfg.StreamTimeout < longestDeadline {
-			text += fmt.Sprintf(", up to %.0f s", h.cfg.StreamTimeout.Seconds())
+func (cfg *Config) describeCellTime(conf *pool.Config) string {
+	text := fmt.Sprintf("A cell is stopped after about %g s, whatever its `timeout`.", cfg.CallTimeout.Seconds())
+	if cfg.letsCellsAsk() {
+		text = fmt.Sprintf("A cell is stopped after about %g s, unless its `timeout` asks for more", cfg.CallTimeout.Seconds())
+		if cfg.StreamTimeout < longestDeadline {
+			text += fmt.Sprintf(", up to %.0f s", cfg.StreamTimeout.Seconds())
 		}
 		text += "."
 	}

@@ -70,7 +70,7 @@ func (h *Host) newPool(c pool.Config) *pool.Pool {
 	tools := &poolTools{host: h, asks: map[driver.WorkerID]int{}}
 	tools.pool = pool.New(c, pool.Env{
 		Node: h.cfg.Node, Log: h.log, Tell: h.cfg.Events, LeaseLost: h.sessions.LeaseLost, Go: h.life.Go, ToolsChanged: func() { h.toolsChanged(c.Name) },
-		HandOver: h.sessions.EmptyHome, TrySaves: h.sessions.TrySaves, Evacuate: h.sessions.Memory.Evacuate, Resume: h.resumeWorker, ToolServer: tools.forWorker,
+		HandOver: h.sessions.EmptyHome, TrySaves: h.sessions.TrySaves, Evacuate: h.sessions.Memory.Evacuate, Resume: h.handover.resumeWorker, ToolServer: tools.forWorker,
 	})
 	return tools.pool
 }

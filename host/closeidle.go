@@ -28,12 +28,3 @@ func (h *Host) CloseIdleSession(ctx context.Context, id driver.SessionID, idle t
 	}
 	return true, h.endJobs(ctx, id, nil)
 }
-
-// CloseIdleForwarded is CloseForwarded for CloseIdleSession.
-func (h *Host) CloseIdleForwarded(ctx context.Context, id driver.SessionID, idle time.Duration) (hasEnded bool, _ error) {
-	err := h.sessions.AsOwner(ctx, id, func(ctx context.Context, id driver.SessionID) (err error) {
-		hasEnded, err = h.sessions.EndIfIdle(ctx, id, idle)
-		return err
-	})
-	return hasEnded, err
-}

@@ -110,19 +110,6 @@ func (h *Host) endLater(ctx context.Context, id driver.SessionID, end func(ctx c
 	return nil
 }
 
-// CloseForwarded ends a session of this node on behalf of another node.
-//
-// Errors: session_moved when this node isn't its owner; fenced when it has no lease; those
-// of CloseSession.
-func (h *Host) CloseForwarded(ctx context.Context, id driver.SessionID) error {
-	return h.sessions.AsOwner(ctx, id, h.sessions.End)
-}
-
-// TerminateForwarded is CloseForwarded for TerminateSession.
-func (h *Host) TerminateForwarded(ctx context.Context, id driver.SessionID) error {
-	return h.sessions.AsOwner(ctx, id, h.sessions.EndWithCalls)
-}
-
 // endSession ends a session on this node, or on the node that owns it.
 func (h *Host) endSession(ctx context.Context, end ownerRequest) error {
 	ctx, cancel := h.sessions.WithCallTimeout(ctx)

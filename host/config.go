@@ -13,8 +13,11 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/carry"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/tracing"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -44,7 +47,7 @@ type Config struct {
 	CallTimeout     time.Duration    // deadline of calls whose context has none; zero: 30 s
 	StreamTimeout   time.Duration    // the same for calls whose caller takes chunks; zero: CallTimeout
 	ShutdownTimeout time.Duration    // how long Run lets running calls finish; zero: 10 s; negative: no time
-	LeaveWait       time.Duration    // the same when the workers outlive the host (Host.Leave); zero: 30 s
+	LeaveWait       time.Duration    // the same when the workers outlive the host (Handover.Leave); zero: 30 s
 	SessionTTL      time.Duration    // how long an unused session lives; zero: 1 h, and for ever with data; negative: for ever
 	MaxSessions     int              // open at once; zero: 100,000
 	SaveTimeout     time.Duration    // how long a worker may take to save a session before its move; zero: 5 s
@@ -64,6 +67,11 @@ type Config struct {
 	OnCall func(where errdefs.Where, took time.Duration, err error)
 	// OnFailure is called for each failed call, on the node that counts it. It mustn't block; it may be nil.
 	OnFailure func(where errdefs.Where, err error)
+
+	MemoryStore checkpoint.Store // keeps the checkpoints of sessions' memory; nil: sessions have no memory
+	Carrier     *carry.Carrier   // holds other nodes' calls back in an upgrade, like those of HTTP; nil: no upgrade hands a port on
+	// StoredJobs makes the layer of stored jobs, as New's last step. nil: the host stores none.
+	StoredJobs func(*Host, jobs.Lookups) jobs.Stored
 
 	MaxCallIDs  int  // ids of named calls that are remembered at once; zero: a million
 	IDsInMemory bool // ids aren't claimed in Registry, so that a repeat may run after a stop or the loss of a node

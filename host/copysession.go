@@ -38,16 +38,6 @@ func (h *Host) CopySession(ctx context.Context, from, to driver.SessionID) error
 	return h.sessions.At(err, from)
 }
 
-// CopyForwarded copies a session of this node on behalf of another node.
-//
-// Errors: session_moved when this node isn't its owner; fenced when it has no lease; those of CopySession.
-func (h *Host) CopyForwarded(ctx context.Context, from, to driver.SessionID) error {
-	if err := sessions.CheckCopy(ctx, from, to); err != nil {
-		return err
-	}
-	return h.sessions.AsOwner(ctx, from, func(ctx context.Context, id driver.SessionID) error { return h.sessions.CopyWithMemory(ctx, id, to) })
-}
-
 // copySession has the owner of a session copy it, and waits while there is no owner. An attempt that may have
 // made the copy is the last, because the next would fail with exists.
 func (r *routes) copySession(ctx context.Context, from, to driver.SessionID) error {

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"context"
 	"time"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -38,3 +39,11 @@ func (d deadlines) of(stream bool) deadline {
 
 // longestDeadline is the upper limit of call_timeout and stream_timeout.
 const longestDeadline = 100 * 365 * 24 * time.Hour
+
+// until returns ctx with a deadline, unless that is zero.
+func until(ctx context.Context, deadline time.Time) (context.Context, context.CancelFunc) {
+	if deadline.IsZero() {
+		return ctx, func() {}
+	}
+	return context.WithDeadline(ctx, deadline)
+}

@@ -41,7 +41,7 @@ var departures = []departure{
 	{name: "sleep", change: sleepAfter(8 * time.Second), bring: func(*departureRun) error { return nil }},
 	{name: "move by hand", inCluster: true, bring: (*departureRun).moveByHand},
 	{name: "node that stops", inCluster: true, bring: func(d *departureRun) error {
-		_, _, err := d.HandOver(d.Context())
+		_, _, err := d.Peer().HandOverAll(d.Context())
 		return err
 	}},
 	{name: "host that stops", bring: func(d *departureRun) error {

@@ -33,8 +33,8 @@ type detachCounts struct {
 
 // Detach is Leave for a host whose successor hasn't started yet, and may have other code. Run then leaves
 // the calls with ids to that successor, gives the other calls ShutdownTimeout, and checkpoints each session that
-// runs no call. Queued jobs go to [Host.PassedJobs].
-func (h *Host) Detach() { h.life.Detach(h.cfg.ShutdownTimeout) }
+// runs no call. Queued jobs go to [Handover.PassedJobs].
+func (o *Handover) Detach() { o.host.life.Detach(o.host.cfg.ShutdownTimeout) }
 
 // goesOnWithID reports whether the attempt is a named call that its worker keeps for the next host, or only reads
 // a call with an id, on this node or another.
@@ -61,51 +61,51 @@ func (a *attempt) staysOnOtherNode() bool {
 }
 
 // whenSettled returns the test whether a host that detaches has waited for long enough. It's called repeatedly.
-func (h *Host) whenSettled() func() bool {
-	counts, since := &h.detaching, time.Now()
+func (o *Handover) whenSettled() func() bool {
+	counts, since := &o.detaching, time.Now()
 	var lastAsked uint64
 	return func() bool {
 		asked := counts.asked.Load()
-		if asked != lastAsked || asked != counts.answered.Load() || h.life.Inside() != counts.withID.Load() {
+		if asked != lastAsked || asked != counts.answered.Load() || o.host.life.Inside() != counts.withID.Load() {
 			lastAsked, since = asked, time.Now()
 		}
 		if time.Since(since) < settledFor {
 			return false
 		}
 		since = time.Now()
-		return !slices.ContainsFunc(h.sessions.EndingWorkers(), func(w pool.WorkerStatus) bool { return w.Busy > 0 })
+		return !slices.ContainsFunc(o.host.sessions.EndingWorkers(), func(w pool.WorkerStatus) bool { return w.Busy > 0 })
 	}
 }
 
 // detach is drain for a host that was told to Detach. It ends with the calls left to the next host.
-func (h *Host) detach(ctx context.Context) {
-	counts := &h.detaching
-	h.life.Advance(lifetime.Draining)
-	isSettled := h.whenSettled()
-	pollUntil(ctx, h.cfg.ShutdownTimeout, func() bool { return h.life.Inside() == 0 || isSettled() })
-	h.callIDs.PassJobsOn()
-	if h.life.Inside() > counts.withID.Load() {
-		h.cutCallsWithoutID(ctx)
+func (o *Handover) detach(ctx context.Context) {
+	counts := &o.detaching
+	o.host.life.Advance(lifetime.Draining)
+	isSettled := o.whenSettled()
+	pollUntil(ctx, o.host.cfg.ShutdownTimeout, func() bool { return o.host.life.Inside() == 0 || isSettled() })
+	o.host.callIDs.PassJobsOn()
+	if o.host.life.Inside() > counts.withID.Load() {
+		o.cutCallsWithoutID(ctx)
 	}
-	h.sessions.EmptyEndingWorkers(ctx)
+	o.host.sessions.EmptyEndingWorkers(ctx)
 	for before := int64(-1); before != counts.withID.Load(); { // The session of a call that has ended meanwhile needs a checkpoint.
 		before = counts.withID.Load()
-		h.sessions.SealIdleMemory(ctx)
+		o.host.sessions.SealIdleMemory(ctx)
 		// A request that is under way when the host leaves fails, and mostly its call with it.
 		pollUntil(ctx, pauseWait, func() bool { return counts.answered.Load() == counts.asked.Load() })
 	}
-	h.closeForNextHost()
+	o.closeForNextHost()
 }
 
 // cutCallsWithoutID empties the queues, cancels the running calls that can't go on, and waits for their tools.
 // A tool that doesn't stop within CancelGrace takes its worker with it, so the other sessions are saved first. That
 // worker must not be left, because the next host would take the tool's slot for free.
-func (h *Host) cutCallsWithoutID(ctx context.Context) {
-	h.log.Warn("calls that can't go on under the next host are cut short", "after", h.cfg.ShutdownTimeout)
-	grace := h.closePools()
-	h.sessions.SealIdleMemory(ctx)
-	h.life.CutCallsWithoutID()
-	pollUntil(ctx, grace+pool.KillWait, func() bool { return h.detaching.others.Load() == 0 })
+func (o *Handover) cutCallsWithoutID(ctx context.Context) {
+	o.host.log.Warn("calls that can't go on under the next host are cut short", "after", o.host.cfg.ShutdownTimeout)
+	grace := o.host.closePools()
+	o.host.sessions.SealIdleMemory(ctx)
+	o.host.life.CutCallsWithoutID()
+	pollUntil(ctx, grace+pool.KillWait, func() bool { return o.detaching.others.Load() == 0 })
 }
 
 // pollUntil blocks until something holds, for at most the given time.

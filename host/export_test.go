@@ -21,4 +21,6 @@ func (h *Host) Depart(ctx context.Context, id driver.SessionID, why sessions.Rea
 }
 
 // Doubt returns what the result of a kept call must wait for. No fake worker keeps calls for the next host.
-func (h *Host) Doubt(kept pool.Kept, call driver.KeptCall) callids.Doubt { return h.doubt(kept, call) }
+func (h *Host) Doubt(kept pool.Kept, call driver.KeptCall) callids.Doubt {
+	return h.Handover().doubt(kept, call)
+}

@@ -59,6 +59,9 @@ func newRig(t *testing.T, change func(*host.Config, *hosttest.Launcher), beforeR
 	if change != nil {
 		change(&cfg, l)
 	}
+	if l, ok := cfg.Launcher.(keepingLauncher); ok {
+		cfg.MemoryStore = &l.adapter.store
+	}
 	h, err := host.New(cfg)
 	if err != nil {
 		t.Fatal(err)

@@ -3,7 +3,6 @@ package host
 import (
 	"cmp"
 	"context"
-	"sync/atomic"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
@@ -33,7 +32,7 @@ func (r *routes) forward(o opening, c *Call, to forwardTarget) error {
 	outlasts := (c.isCarriedLeg || jobs.IsRunID(c.id)) && to.node != ""
 	endWait := func() (isStillInside bool) { return true }
 	if outlasts {
-		endWait = h.waitOnOtherNode()
+		endWait = h.handover.waitOnOtherNode()
 	}
 	a, err := r.startOnNode(o, cancel, c, to)
 	isInside := endWait()
@@ -41,7 +40,7 @@ func (r *routes) forward(o opening, c *Call, to forwardTarget) error {
 		watchdog.stop()
 		cancel(nil)
 		if isInside {
-			h.leaveResumable(outlasts)
+			h.handover.leaveResumable(outlasts)
 			h.life.Exit()
 		}
 		return err
@@ -61,28 +60,6 @@ func (r *routes) forward(o opening, c *Call, to forwardTarget) error {
 		a.watch(ctx)
 	})
 	return nil
-}
-
-// waitOnOtherNode counts a call as resumable while another node queues it. If this engine leaves its calls meanwhile,
-// the call keeps its place there, and is no longer work that Run waits for.
-func (h *Host) waitOnOtherNode() (end func() (isStillInside bool)) {
-	h.resumables.Add()
-	var isDecided atomic.Bool
-	ended := make(chan struct{})
-	h.life.Go(func() {
-		select {
-		case <-ended:
-		case <-h.life.CallsLeft():
-			if isDecided.CompareAndSwap(false, true) {
-				h.resumables.Remove()
-				h.life.Exit()
-			}
-		}
-	})
-	return func() bool {
-		close(ended)
-		return isDecided.CompareAndSwap(false, true)
-	}
 }
 
 // startOnNode has a node start the call, and cancels the call when o.wait ends first.
@@ -125,17 +102,6 @@ func forwardError(o opening, node string, err error) error {
 		err = e
 	}
 	return errdefs.Locate(err, errdefs.Where{Node: node})
-}
-
-// isRemote reports whether the attempt was forwarded. A nil attempt wasn't.
-func (a *attempt) isRemote() bool { return a != nil && a.place != nil }
-
-// node is the node that the attempt was made on; here is this node.
-func (a *attempt) node(here string) string {
-	if a.isRemote() {
-		return a.place.Node
-	}
-	return here
 }
 
 // sendJob gives a waiting job to the node that owns its session now. A session that has ended is opened here.

@@ -2,55 +2,81 @@ package host
 
 import (
 	"context"
+	"sync"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/host/internal/callids"
+	"github.com/snakepit-go/snakepit/host/internal/keptresults"
+	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 )
 
-// HandOver moves every session that this node owns, except local ones, to another node that
-// has room for it. A session moves once its running calls have ended, with what its worker
-// saves of it. Calls that wait for their turn fail with session_moved.
-//
-// It returns how many sessions have moved and how many stay, for want of room or of a
-// quorum; err says why. Only ctx bounds it. A move that is under way when ctx ends is
-// completed.
-func (h *Host) HandOver(ctx context.Context) (moved, left int, err error) {
-	if h.routes == nil {
-		return 0, 0, nil
-	}
-	return h.sessions.HandOverAll(ctx)
+// Handover passes a host's workers, calls and sessions to the next process on this machine, and takes over those of the last.
+type Handover struct {
+	host *Host
+
+	resumables callids.Resumables // the calls under way that can be left to the next host
+	leaving    sync.Once          // of closeForNextHost
+	detaching  detachCounts
+	takenOver  sync.Map // the ids of an earlier host's calls, while they wait for host tools
 }
 
-// HandOverSession moves one session to another node, as HandOver does. Errors:
-// session_not_found; session_expired; session_moved and fenced when this node doesn't own
-// it; conflict for a local session, and when to is this node; disk_full when that node has no
-// room for the session's memory; host_unreachable, and those of OwnerRegistry.MoveSession.
-func (h *Host) HandOverSession(ctx context.Context, id driver.SessionID, to driver.Owner) error {
-	if h.routes == nil {
-		return errSingleNode()
-	}
-	if self, _ := h.routes.owners.Self(); self.Node == to.Node {
-		return h.sessions.At(errdefs.New(errdefs.Conflict, "the session is there already"), id)
-	}
-	return h.sessions.Move(ctx, id, to)
+// Handover returns the host's part in upgrades and restarts.
+func (h *Host) Handover() *Handover { return &h.handover }
+
+// Leave tells Run not to stop the workers that can go on without the host.
+// Calls under way may finish for LeaveWait, and the next host finds the workers with what
+// they hold in memory. It's called before Run's context ends.
+func (o *Handover) Leave() { o.host.life.Leave(o.host.cfg.LeaveWait) }
+
+// Stay takes Leave back: the workers that Run hasn't left yet are stopped at its end.
+func (o *Handover) Stay() { o.host.life.Stay() }
+
+// KeptResults returns the results of named calls, which it passes to the next process, to
+// another node or to the disk.
+func (o *Handover) KeptResults() *keptresults.Store { return o.host.callIDs.Kept() }
+
+// Departed returns the sessions that have left their homes, with what these have saved, once Run has returned.
+func (o *Handover) Departed() []byte { return o.host.sessions.ExportDeparted() }
+
+// TakeDeparted takes the last host's Departed. It's called before Run.
+func (o *Handover) TakeDeparted(data []byte) { o.host.sessions.TakeDeparted(data) }
+
+// LastCalls returns the time of each session's last call, once Run has returned. It returns nil
+// without sessions. Errors are those of the registry.
+func (o *Handover) LastCalls(ctx context.Context) ([]byte, error) {
+	return o.host.sessions.ExportLastCalls(ctx)
 }
 
-// TakeSaved keeps what another node's worker has saved of a session that is about to be
-// moved here, for 15 s. Empty Saved removes what was kept. Errors:
-// payload_too_large; queue_full.
-func (h *Host) TakeSaved(s driver.SavedSession) error {
-	if err := driver.ValidateSessionID(s.ID); err != nil {
-		return err
-	}
-	return h.sessions.Keep(s)
+// TakeLastCalls takes the last host's LastCalls, before Run. No other host may have had the sessions since. When a
+// new session lacks room, those expire that have had no call for their time to live, under both hosts together.
+func (o *Handover) TakeLastCalls(ctx context.Context, lastCalls []byte) error {
+	return o.host.sessions.ImportLastCalls(ctx, lastCalls)
 }
 
-// ExpectSession notes that another node is about to move a session here. For an hour, the session then wakes on
-// this node, however many others the node has. It fails only for an invalid id.
-func (h *Host) ExpectSession(id driver.SessionID) error {
-	if err := driver.ValidateSessionID(id); err != nil {
-		return err
+// PassedJobs returns the jobs that LeaveCallsNow has taken out of the queues, once Run has returned.
+func (o *Handover) PassedJobs() []byte {
+	return o.host.callIDs.PassedJobs().Encode()
+}
+
+// Succeed says that the last host still has HTTP callers, and takes its PassedJobs. It's called before
+// Run, when KeptResults has the last host's results. start queues the jobs, and is called once while the host runs.
+func (o *Handover) Succeed(passedJobs []byte) (start func(context.Context)) {
+	passed, err := callids.DecodePassed(passedJobs)
+	if err != nil {
+		o.host.log.Warn("the jobs that waited under the last process are lost", "error", err)
 	}
-	h.sessions.Expect(id)
-	return nil
+	queue := o.host.callIDs.Succeed(passed, func(ctx context.Context, d callids.Detached) (callids.Run, error) {
+		c := o.host.newDetached(d)
+		return c.opened(c.openRun(acceptedOpening(ctx)))
+	})
+	var ids []string
+	for _, job := range passed.Jobs {
+		ids = append(ids, job.Request.CallID)
+	}
+	return func(ctx context.Context) {
+		if o.host.life.Enter(lifetime.WhileDraining) == nil {
+			defer o.host.life.Exit()
+			o.noteTakenOver(ids...) //nolint:contextcheck // the wait outlasts the queueing
+			queue(ctx)
+		}
+	}
 }

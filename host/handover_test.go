@@ -63,7 +63,7 @@ func (n *owners) owner(id string) driver.Owner {
 
 func (n *owners) handOver(from, to string) {
 	n.Helper()
-	if err := n.rigs[from].HandOverSession(n.Context(), noteds, n.owner(to)); err != nil {
+	if err := n.rigs[from].Peer().HandOverSession(n.Context(), noteds, n.owner(to)); err != nil {
 		n.Fatal(err)
 	}
 }
@@ -98,7 +98,7 @@ func TestResultArrivesAlthoughItsSessionHasMovedAndItsNodeDrains(t *testing.T) {
 		running := n.rigs["n2"].start(n.Context(), driver.Request{Tool: "work", Session: "s"})
 		n.members["n1"].SetDraining(true)
 		after(n.T, 500*time.Millisecond, func() { n.members["n1"].SetDelay(time.Second) }) // the result is on its way for long
-		if err := n.rigs["n1"].HandOverSession(n.Context(), "s", n.owner("n3")); err != nil {
+		if err := n.rigs["n1"].Peer().HandOverSession(n.Context(), "s", n.owner("n3")); err != nil {
 			n.Fatal(err)
 		}
 		if err := <-running; err != nil {
@@ -164,7 +164,7 @@ func TestEveryPlannedMoveWaitsForABusyWorker(t *testing.T) {
 		},
 		"at a stop": func(ctx context.Context, n *owners) error {
 			n.members["n1"].SetDraining(true)
-			_, _, err := n.rigs["n1"].HandOver(ctx)
+			_, _, err := n.rigs["n1"].Peer().HandOverAll(ctx)
 			return err
 		},
 	} {
@@ -271,7 +271,7 @@ func TestMoveThatIsRefusedLeavesTheSessionWhereItIs(t *testing.T) {
 		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 		gone := n.owner("n2")
 		n.members["n2"].Register()
-		n.rigs["n1"].wantReason(n.rigs["n1"].HandOverSession(n.Context(), noteds, gone), errdefs.Fenced)
+		n.rigs["n1"].wantReason(n.rigs["n1"].Peer().HandOverSession(n.Context(), noteds, gone), errdefs.Fenced)
 		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 		d.want(n, "n1", "open s", "noted s", "save s", "noted s") // no restore: it never left
 		n.lose("n1", "n2")
@@ -289,7 +289,7 @@ func TestSessionWithMemoryStaysIfItsSaveHookIsRefused(t *testing.T) {
 				r.must(driver.Request{Tool: noted, Session: noteds})
 				r.MarkMemory(noteds)
 				d["n1"].failing("save", errdefs.New(reason, "refused"))
-				r.wantReason(r.HandOverSession(n.Context(), noteds, n.owner("n2")), reason)
+				r.wantReason(r.Peer().HandOverSession(n.Context(), noteds, n.owner("n2")), reason)
 				n.rigs["n2"].must(driver.Request{Tool: noted, Session: noteds})
 				d.want(n, "n1", "open s", "noted s", "save s", "noted s")
 			})
@@ -314,7 +314,7 @@ func TestCallsWaitUntilItIsKnownWhetherTheirSessionHasMoved(t *testing.T) {
 				if made {
 					n.deaf["n1"].Store(true) // it isn't told either
 				}
-				n.rigs["n1"].wantReason(n.rigs["n1"].HandOverSession(n.Context(), "s", n.owner("n2")), errdefs.Deadline)
+				n.rigs["n1"].wantReason(n.rigs["n1"].Peer().HandOverSession(n.Context(), "s", n.owner("n2")), errdefs.Deadline)
 				before := n.runs("n1")
 				ctx, cancel := within(time.Minute)
 				defer cancel()
@@ -346,7 +346,7 @@ func TestAllSessionsOfANodeAreHandedOver(t *testing.T) {
 		for i := range 4 {
 			calls = append(calls, n.rigs["n1"].start(n.Context(), driver.Request{Tool: "work", Session: driver.SessionID(fmt.Sprint("s", i))}))
 		}
-		moved, left, err := n.rigs["n1"].HandOver(n.Context())
+		moved, left, err := n.rigs["n1"].Peer().HandOverAll(n.Context())
 		if moved != count || left != 0 || err != nil {
 			n.Errorf("%d moved, %d left, %v", moved, left, err)
 		}
@@ -378,7 +378,7 @@ func TestSessionsWithoutAPlaceStay(t *testing.T) {
 		for i := range 5 {
 			n.opened(driver.SessionID(fmt.Sprint("s", i)), "n1")
 		}
-		moved, left, err := n.rigs["n1"].HandOver(n.Context())
+		moved, left, err := n.rigs["n1"].Peer().HandOverAll(n.Context())
 		if moved != 2 || left != 3 {
 			n.Errorf("%d moved, %d left", moved, left)
 		}
@@ -395,7 +395,7 @@ func TestHandOverEndsWithItsContext(t *testing.T) {
 		running := n.rigs["n1"].start(n.Context(), driver.Request{Tool: "busy", Session: "s"})
 		ctx, cancel := within(time.Second)
 		defer cancel()
-		moved, left, err := n.rigs["n1"].HandOver(ctx)
+		moved, left, err := n.rigs["n1"].Peer().HandOverAll(ctx)
 		if moved != 0 || left != 1 {
 			n.Errorf("%d moved, %d left", moved, left)
 		}
@@ -421,7 +421,7 @@ func TestEndOfAHandOverKillsNoWorkerForASlowSaveHook(t *testing.T) {
 		home := n.rigs["n1"].launcher.Worker(n.rigs["n1"].sessionsOf()[0].Home)
 		ctx, cancel := within(time.Second)
 		defer cancel()
-		_, _, err := n.rigs["n1"].HandOver(ctx)
+		_, _, err := n.rigs["n1"].Peer().HandOverAll(ctx)
 		n.rigs["n1"].wantReason(err, errdefs.Deadline)
 		select {
 		case <-home.Done():
@@ -435,11 +435,11 @@ func TestOnlyTheOwnerHandsASessionOver(t *testing.T) {
 	bubbleOfOwners(t, 2, nil, func(n *owners) {
 		n.opened("s", "n1")
 		r := n.rigs["n2"]
-		r.wantReason(r.HandOverSession(n.Context(), "s", n.owner("n1")), errdefs.SessionMoved)
-		r.wantReason(r.HandOverSession(n.Context(), "none", n.owner("n1")), errdefs.SessionNotFound)
+		r.wantReason(r.Peer().HandOverSession(n.Context(), "s", n.owner("n1")), errdefs.SessionMoved)
+		r.wantReason(r.Peer().HandOverSession(n.Context(), "none", n.owner("n1")), errdefs.SessionNotFound)
 		n.members["n1"].SetLease(false)
 		r = n.rigs["n1"]
-		r.wantReason(r.HandOverSession(n.Context(), "s", n.owner("n2")), errdefs.Fenced)
+		r.wantReason(r.Peer().HandOverSession(n.Context(), "s", n.owner("n2")), errdefs.Fenced)
 	})
 }
 
@@ -449,7 +449,7 @@ func TestMoveToANodeThatIsNotReachedDoesNotHappen(t *testing.T) {
 		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 		n.members["n2"].SetReachable(false)
 		took := timed(func() {
-			n.rigs["n1"].wantReason(n.rigs["n1"].HandOverSession(n.Context(), noteds, n.owner("n2")), errdefs.HostUnreachable)
+			n.rigs["n1"].wantReason(n.rigs["n1"].Peer().HandOverSession(n.Context(), noteds, n.owner("n2")), errdefs.HostUnreachable)
 		})
 		if took > 0 {
 			n.Errorf("it took %s", took)
@@ -464,7 +464,7 @@ func TestStopTriesTheNextNodeForASession(t *testing.T) {
 	bubbleOfOwners(t, 3, d.hooked("save"), func(n *owners) {
 		n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 		n.members["n2"].SetReachable(false)
-		if moved, left, err := n.rigs["n1"].HandOver(n.Context()); moved != 1 || left != 0 || err != nil {
+		if moved, left, err := n.rigs["n1"].Peer().HandOverAll(n.Context()); moved != 1 || left != 0 || err != nil {
 			n.Errorf("%d moved, %d left: %v", moved, left, err)
 		}
 	})

@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/callids"
-	"github.com/snakepit-go/snakepit/host/internal/carry"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
@@ -47,13 +45,11 @@ type Host struct {
 	seated        chan struct{} // closed when the workers and sessions of an earlier host are in place
 	unwatched     unwatched
 
-	callIDs    *callids.Table
-	resumables callids.Resumables // the calls under way that can be left to the next host
-	leaving    sync.Once          // of closeForNextHost
-	detaching  detachCounts
-	takenOver  sync.Map       // the ids of an earlier host's calls, while they wait for host tools
-	stored     jobs.Stored    // nil: the host has no layer of stored jobs
-	carrier    *carry.Carrier // nil: no upgrade hands an HTTP port on
+	callIDs  *callids.Table
+	stored   jobs.Stored
+	resolver resolver
+	peer     Peer
+	handover Handover
 }
 
 // New makes a host; nothing runs before [Host.Run]. It fails with invalid_config, and names
@@ -78,6 +74,7 @@ func New(cfg Config) (*Host, error) {
 		reconfiguring: make(chan struct{}, 1),
 		seated:        make(chan struct{}),
 	}
+	h.peer.host, h.handover.host = h, h
 	h.unwatched.added = make(chan struct{}, 1)
 	h.unwatched.stopping = h.life.Stopping()
 	var owners *sessions.Owners
@@ -89,13 +86,13 @@ func New(cfg Config) (*Host, error) {
 		h.catalog.Registry = cfg.Registry
 	}
 	h.toolPublisher = toolcatalog.NewPublisher(cfg.Registry, func() []driver.OfferedTool { return h.ownTools("") }, h.log)
-	h.tools = toolcatalog.NewHostTools(cfg.HostToolLimit, h.catalog, h.toolPublisher.Wake, h.expectLoss, h.log)
+	h.tools = toolcatalog.NewHostTools(cfg.HostToolLimit, h.catalog, h.toolPublisher.Wake, h.handover.expectLoss, h.log)
 	h.sessions = sessions.NewLifecycle(sessions.Config{
 		Node: cfg.Node, Log: h.log, Registry: cfg.Registry, Owners: owners, Peers: cfg.Peers, Catalog: h.catalog,
 		Reattacher: cfg.Launcher, Adopt: cfg.Adopt, Retires: cfg.Retires, MaxSessions: cfg.MaxSessions, MaxSaved: cfg.MaxSaved,
 		SaveTimeout: cfg.SaveTimeout, CallTimeout: cfg.CallTimeout, ShutdownTimeout: cfg.ShutdownTimeout, ResumeWait: cfg.ResumeWait, SaveWait: cfg.SaveWait,
 		Offers: h.tools.Exposes, LacksMemory: cfg.LacksMemory, IDsInMemory: cfg.IDsInMemory, MoveWithoutSave: cfg.MoveWithoutSave,
-		HasDueJob: h.hasDueJob, MayHaveJob: h.mayHaveJob, SharePerToken: cfg.SessionSharePerToken,
+		MemoryStore: cfg.MemoryStore, HasDueJob: h.hasDueJob, MayHaveJob: h.mayHaveJob, SharePerToken: cfg.SessionSharePerToken,
 	}, h.life)
 	h.callIDs = h.newCallIDs()
 	h.offerSessionTools()
@@ -105,6 +102,14 @@ func New(cfg Config) (*Host, error) {
 	}
 	h.pools = poolset.New(pools, cfg.Launcher)
 	h.sessions.Connect(h.pools, h.callIDs)
+	h.resolver = resolver{pools: h.pools, tools: h.tools, sessions: h.sessions, catalog: h.catalog, log: h.log}
+	if h.routes != nil {
+		h.resolver.registry = cfg.Registry
+	}
+	h.stored = jobs.None{}
+	if cfg.StoredJobs != nil {
+		h.stored = cfg.StoredJobs(h, h.jobLookups())
+	}
 	if len(pools) == 0 {
 		h.toolPublisher.Wake() // an earlier start of this node may have offered tools
 	}
@@ -131,8 +136,8 @@ func (h *Host) Run(ctx context.Context) error {
 	defer h.callIDs.Close()
 	running, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
-	left := h.reattachWorkers(ctx)
-	err := h.restoreSessions(ctx)
+	left := h.handover.reattachWorkers(ctx)
+	err := h.handover.restoreSessions(ctx)
 	awaitsQuorum := err != nil && h.routes != nil && errdefs.ReasonOf(err) == errdefs.NoQuorum
 	if err != nil && !awaitsQuorum {
 		h.abortStart()
@@ -141,7 +146,7 @@ func (h *Host) Run(ctx context.Context) error {
 	close(h.seated)
 	h.callIDs.Settle(running, h.sessions.StartingReattached())
 	if err != nil {
-		h.life.Go(func() { h.restoreLater(running) })
+		h.life.Go(func() { h.handover.restoreLater(running) })
 	}
 	h.life.Go(func() { h.unwatched.run(h.clock) })
 	h.startWorkers(running)
@@ -168,7 +173,7 @@ func (h *Host) shutDown(ctx context.Context, endPools func() error) error {
 	switch {
 	case pool.IsDone(h.life.CallsLeft()):
 	case h.life.IsDetaching():
-		h.detach(context.WithoutCancel(ctx))
+		h.handover.detach(context.WithoutCancel(ctx))
 	default:
 		h.drain(ctx)
 	}
@@ -208,7 +213,7 @@ func (h *Host) drain(ctx context.Context) {
 	}
 	end := time.Now().Add(timeout)
 	if !h.sessions.AwaitCallsUnlessStuck(ctx, timeout) {
-		if pool.IsDone(h.life.CallsLeft()) || h.LeaveOverdueCalls() { //nolint:contextcheck // the save hooks have a time of their own
+		if pool.IsDone(h.life.CallsLeft()) || h.handover.LeaveOverdueCalls() { //nolint:contextcheck // the save hooks have a time of their own
 			return
 		}
 		h.log.Warn("calls are cut short", "calls", h.life.Inside(), "after", timeout)
@@ -240,14 +245,6 @@ func (h *Host) closePools() (grace time.Duration) {
 // NoteStop says that a stop has begun, although Run's context ends later. Config.SaveWait counts from now on.
 func (h *Host) NoteStop() { h.sessions.NoteStop() }
 
-// Leave tells Run not to stop the workers that can go on without the host.
-// Calls under way may finish for LeaveWait, and the next host finds the workers with what
-// they hold in memory. It's called before Run's context ends.
-func (h *Host) Leave() { h.life.Leave(h.cfg.LeaveWait) }
-
-// Stay takes Leave back: the workers that Run hasn't left yet are stopped at its end.
-func (h *Host) Stay() { h.life.Stay() }
-
 // Seated is closed once Run has put the workers of an earlier host into their seats, and
 // its sessions into the table. A call that comes before may take a session's home for dead.
 func (h *Host) Seated() <-chan struct{} { return h.seated }
@@ -268,7 +265,7 @@ func (h *Host) Ready(ctx context.Context) error {
 func (h *Host) ReadyPool(ctx context.Context, pool string, n int) error {
 	p := h.pools.Named(pool)
 	if p == nil {
-		return h.poolNotFound(pool)
+		return h.resolver.poolNotFound(pool)
 	}
 	return p.AwaitWorkers(ctx, n)
 }

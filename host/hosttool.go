@@ -2,22 +2,11 @@ package host
 
 import (
 	"context"
-	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
-	"github.com/snakepit-go/snakepit/internal/sleep"
-	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
-)
-
-const (
-	// offerPoll is the time between two looks for a host tool that a call waits for.
-	offerPoll = 10 * time.Millisecond
-	// jobOfferWait is how long a stored job waits for a host tool. It may begin before its program has offered that.
-	jobOfferWait = 10 * time.Second
 )
 
 // HostTool is a Go function that can be called by name.
@@ -47,7 +36,7 @@ type HostTool struct {
 // When a pool has a tool of the same name, now or later, calls that don't name the pool get
 // the host tool, and the log says so. A tool that Yields leaves them to the pool's.
 func (h *Host) Offer(tool HostTool) (remove func(), err error) {
-	if err := h.checkNameIsFree(&tool); err != nil {
+	if err := h.resolver.checkNameIsFree(&tool); err != nil {
 		return nil, err
 	}
 	if remove, err = h.tools.Offer(toolcatalog.HostTool(tool)); err != nil {
@@ -68,9 +57,9 @@ func (h *Host) Offer(tool HostTool) (remove func(), err error) {
 func (h *Host) ServeTool(ctx context.Context, from driver.WorkerID, inv driver.Invocation) ([]byte, error) {
 	ctx, cancel := until(ctx, inv.Deadline)
 	defer cancel()
-	h.detaching.asked.Add(1)
-	defer h.detaching.answered.Add(1)
-	h.awaitOffer(ctx, inv)
+	h.handover.detaching.asked.Add(1)
+	defer h.handover.detaching.answered.Add(1)
+	h.handover.awaitOffer(ctx, inv)
 	result, err := h.traceTool(ctx, h.callerLineage(from, inv), inv)
 	if err != nil {
 		return nil, errdefs.Locate(err, errdefs.Where{
@@ -78,38 +67,4 @@ func (h *Host) ServeTool(ctx context.Context, from driver.WorkerID, inv driver.I
 		})
 	}
 	return result, nil
-}
-
-// noteTakenOver lets calls of an earlier host wait for host tools. A program can offer these only once its pools are
-// ready, so ResumeWait counts from then.
-func (h *Host) noteTakenOver(ids ...string) {
-	for _, id := range ids {
-		h.takenOver.Store(id, nil)
-	}
-	h.life.Go(func() {
-		ctx, cancel := h.life.UntilStopping(context.Background())
-		defer cancel()
-		_ = h.Ready(ctx) // If a pool can't start, the time counts from its failure.
-		sleep.For(ctx, h.cfg.ResumeWait)
-		for _, id := range ids {
-			h.takenOver.Delete(id)
-		}
-	})
-}
-
-// awaitOffer blocks while no node offers the tool, and the call that asks for it may wait. It leaves the call half of
-// its time, since a tool may be able to go on without that host tool.
-func (h *Host) awaitOffer(ctx context.Context, inv driver.Invocation) {
-	if driver.IsReserved(inv.Tool) || toolhints.IsRelay(inv.Tool) { // No program offers these.
-		return
-	}
-	halfTime, jobsEnd := time.Now().Add(time.Until(inv.Deadline)/2), time.Now().Add(jobOfferWait)
-	for {
-		_, mayWait := h.takenOver.Load(inv.ID)
-		mayWait = mayWait || (jobs.IsRunID(inv.ID) && time.Now().Before(jobsEnd))
-		mayWait = mayWait && (inv.Deadline.IsZero() || time.Now().Before(halfTime))
-		if !mayWait || h.tools.Find(inv.Tool) != nil || len(h.catalog.Exposed(inv.Tool)) > 0 || !sleep.For(ctx, offerPoll) {
-			return
-		}
-	}
 }

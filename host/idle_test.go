@@ -123,7 +123,7 @@ func TestIdleSessionIsKeptIfItsSaveHookGivesBytes(t *testing.T) {
 			r.Errorf("the close hooks got as moved: %s", got)
 		}
 		mu.Unlock()
-		if saved := r.Departed(); strings.Contains(string(saved), "tea") {
+		if saved := r.Handover().Departed(); strings.Contains(string(saved), "tea") {
 			r.Error("the bytes are in the host's RAM, and not only in a checkpoint")
 		}
 		for id, want := range map[driver.SessionID]string{"cart": "tea!", "failing": "jam!"} {
@@ -195,7 +195,7 @@ func TestDefaultHourInAStoredRecordDeletesNoData(t *testing.T) {
 	}, func(r *rig) {
 		time.Sleep(2 * day)
 		r.wantListed("gone-data ml-data")
-		if use, err := r.SessionUse(r.Context(), "gone-data"); err != nil || time.Since(use.UsedAt) != 2*day {
+		if use, err := r.Peer().SessionUse(r.Context(), "gone-data"); err != nil || time.Since(use.UsedAt) != 2*day {
 			r.Errorf("a session without a pool was used %+v, error %v", use, err)
 		}
 		for _, idle := range []time.Duration{3 * day, day} {
@@ -264,7 +264,9 @@ func TestIdleSessionIsKeptWhileAStopWaitsForIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		stored := &waitingJobs{}
-		r := newRig(t, nil, func(h *host.Host) { h.UseStoredJobs(stored) })
+		r := newRig(t, func(c *host.Config, _ *hosttest.Launcher) {
+			c.StoredJobs = func(*host.Host, jobs.Lookups) jobs.Stored { return stored }
+		})
 		r.must(driver.Request{Tool: "echo", Session: "planned"})
 		r.must(driver.Request{Tool: "echo", Session: "other"})
 		r.wantListed("other! planned")

@@ -31,7 +31,7 @@ func (r *routes) routeByID(o opening, c *Call) (node string, err error) {
 	}
 	err = r.forward(o, c, forwardTarget{node: node, pool: c.req.Pool})
 	if err != nil && c.isClaimed && (r.mayTryNextNode(c, err) || errdefs.ReasonOf(err) == errdefs.NoQuorum) {
-		if _, missing := r.host.resolve(o.wait, c.req); missing == nil {
+		if _, missing := r.host.resolver.resolve(o.wait, c.req); missing == nil {
 			return "", r.runHere(o, c)
 		}
 	}
@@ -54,7 +54,7 @@ func (r *routes) nodeForID(o opening, c *Call) (string, error) {
 			return node, nil
 		}
 	}
-	_, missing := r.host.resolve(o.wait, c.req)
+	_, missing := r.host.resolver.resolve(o.wait, c.req)
 	cannotOpen := r.hasDrain() || (c.req.Session != "" && r.host.life.IsLeaving()) // A new job would hold a drain up.
 	if missing == nil && !cannotOpen && r.staysHere(c) {
 		return "", nil
@@ -127,7 +127,7 @@ func (c *Call) repeatID(ctx context.Context, a *attempt, err error) error {
 	former := c.Place().Run
 	a.run.Cancel(err)
 	if err := c.retryStart(ctx); err != nil {
-		return c.locate(c.host.resumables.Explain(err))
+		return c.locate(c.host.handover.resumables.Explain(err))
 	}
 	if c.req.Skip == 0 {
 		return nil

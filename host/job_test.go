@@ -92,7 +92,7 @@ func TestJobThatItsHostsStopFindsWaitingSaysThatItHasNotRun(t *testing.T) {
 		if err := r.stop(); err != nil {
 			r.Fatal(err)
 		}
-		err := errdefs.FromProto(r.KeptResults().Find(replicated.ClaimKeyOf("waiting")).GetError())
+		err := errdefs.FromProto(r.Handover().KeptResults().Find(replicated.ClaimKeyOf("waiting")).GetError())
 		if errdefs.ReasonOf(err) != errdefs.NoWorkers || errdefs.MayHaveRun(err) {
 			r.Error(err)
 		}
@@ -124,7 +124,7 @@ func TestOnlyAFetchedJobsResultMayGiveWay(t *testing.T) {
 			}
 		}
 		r.jobs().MarkDelivered(r.Context(), "fetched")
-		if got := r.KeptResults().Delivered(); !slices.Equal(got, []replicated.ClaimKey{replicated.ClaimKeyOf("fetched")}) {
+		if got := r.Handover().KeptResults().Delivered(); !slices.Equal(got, []replicated.ClaimKey{replicated.ClaimKeyOf("fetched")}) {
 			r.Errorf("delivered: %x", got)
 		}
 	})

@@ -238,9 +238,8 @@ type keepingLauncher struct {
 }
 
 func (l keepingLauncher) beforeRun(h *host.Host) {
-	h.UseMemoryStore(&l.adapter.store)
 	if l.last != nil && l.last.hasLeft {
-		h.TakeDeparted(l.last.Departed())
+		h.Handover().TakeDeparted(l.last.Handover().Departed())
 	}
 }
 
@@ -400,8 +399,8 @@ func (r *rig) tell(tool string, id driver.SessionID, text string) (h heard, err 
 
 // leave ends a host as an upgrade does, which replaces the workers of the named pools.
 func (r *rig) leave(replaced ...string) error {
-	r.FinishCallsOf(replaced)
-	r.Leave()
+	r.Handover().FinishCallsOf(replaced)
+	r.Handover().Leave()
 	r.hasLeft = true
 	return r.stop()
 }

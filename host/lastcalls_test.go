@@ -38,10 +38,10 @@ func newRestarts(t *testing.T, room int, d *diary) *restarts {
 
 func (r *restarts) end() {
 	r.Helper()
-	r.Leave()
+	r.Handover().Leave()
 	err := r.stop()
 	if err == nil {
-		r.lastCalls, err = r.LastCalls(r.Context())
+		r.lastCalls, err = r.Handover().LastCalls(r.Context())
 	}
 	if err != nil {
 		r.Fatal(err)
@@ -51,7 +51,7 @@ func (r *restarts) end() {
 func (r *restarts) begin() {
 	r.Helper()
 	r.rig = newRig(r.T, func(c *host.Config, l *hosttest.Launcher) { l.Inherit(r.launcher); r.change(c, l) }, func(h *host.Host) {
-		if err := h.TakeLastCalls(r.Context(), r.lastCalls); err != nil {
+		if err := h.Handover().TakeLastCalls(r.Context(), r.lastCalls); err != nil {
 			r.Fatal(err)
 		}
 	})

@@ -40,7 +40,7 @@ func TestCallsOfSessionsEndWhenOtherNodesMayOwnThem(t *testing.T) {
 		synctest.Wait()
 
 		n.members["n1"].SetLease(false)
-		n1.LeaseEnded()
+		n1.Peer().LeaseEnded()
 		n.wantEnd("the call that runs", running, errdefs.Fenced, true)
 		n.wantEnd("a call that waits for its turn, and can be made elsewhere", knowsOthers, errdefs.Fenced, false)
 		began := time.Now()
@@ -74,7 +74,7 @@ func TestLeaseThatIsBackInTimeEndsNoCall(t *testing.T) {
 		synctest.Wait()
 		n.members["n1"].SetLease(false)
 		n.members["n1"].SetLease(true)
-		n1.LeaseEnded() // it comes too late
+		n1.Peer().LeaseEnded() // it comes too late
 		if err := <-first; err != nil {
 			n.Errorf("the call failed: %v", err)
 		}
@@ -82,7 +82,7 @@ func TestLeaseThatIsBackInTimeEndsNoCall(t *testing.T) {
 			call := n1.start(n.Context(), driver.Request{Tool: "busy", Session: "s"})
 			synctest.Wait()
 			n.members["n1"].SetLease(false)
-			n1.LeaseEnded()
+			n1.Peer().LeaseEnded()
 			n.wantEnd("a call that runs", call, errdefs.Fenced, true)
 			n.members["n1"].SetLease(true)
 		}
@@ -96,7 +96,7 @@ func TestNodeWithoutALeaseSendsCallersThatKnowOthersAwayAtOnce(t *testing.T) {
 		n.members["n1"].SetLease(false)
 		call := driver.Request{Tool: "echo", Session: "s", OtherNodes: true}
 		n.wantEnd("a call at the lease's end", n1.start(n.Context(), call), errdefs.Fenced, false)
-		n1.LeaseEnded()
+		n1.Peer().LeaseEnded()
 		time.Sleep(2 * time.Second)
 		n.wantEnd("a call after two seconds without a majority", n1.start(n.Context(), call), errdefs.NoQuorum, false)
 	})
@@ -107,7 +107,7 @@ func TestCallsWithoutASessionGetWorkersThatGoOn(t *testing.T) {
 		n1 := n.rigs["n1"]
 		n1.must(driver.Request{Tool: "echo", Session: "s", Affinity: driver.AffinityStrictQueue}) // pins its home
 		n.members["n1"].SetLease(false)
-		n1.LeaseEnded()
+		n1.Peer().LeaseEnded()
 		before := n1.Workers("")
 		for range 4 {
 			n1.must(driver.Request{Tool: "echo"})
@@ -128,7 +128,7 @@ func TestCallsWithoutASessionGetWorkersThatGoOn(t *testing.T) {
 		waiting := n1.start(n.Context(), driver.Request{Tool: "echo"})
 		synctest.Wait()
 		n.members["n1"].SetLease(true)
-		n1.LeaseReturned()
+		n1.Peer().LeaseReturned()
 		synctest.Wait()
 		select {
 		case err := <-waiting:

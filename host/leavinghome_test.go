@@ -393,7 +393,7 @@ func TestSessionThatIsGoneWhenItsHomeHasASlotIsHandedOverToNobody(t *testing.T) 
 		reloaded := make(chan error, 1)
 		go func() { reloaded <- r.Reload(r.Context(), "ml", host.ReloadOptions{}) }()
 		synctest.Wait() // the session's turn is taken, and the save hook waits for a slot
-		r.OwnerChanged(driver.OwnerChange{Session: driver.Session{ID: "s"}})
+		r.Peer().OwnerChanged(driver.OwnerChange{Session: driver.Session{ID: "s"}})
 		for _, ended := range []<-chan error{busy, reloaded} {
 			if err := <-ended; err != nil {
 				t.Error(err)

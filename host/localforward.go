@@ -13,7 +13,7 @@ func (h *Host) runForwardedLocally(ctx context.Context, f driver.Forwarded) (dri
 	ctx, c := h.newCall(ctx, f.Request)
 	c.id = f.ID
 	c.isForwarded = true
-	if _, err := c.opened(h.openHere(acceptedOpening(ctx), c)); err != nil {
+	if _, err := c.opened(c.openHere(acceptedOpening(ctx))); err != nil {
 		return nil, driver.Place{}, err
 	}
 	return localForward{c}, c.Place(), nil

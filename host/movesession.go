@@ -14,7 +14,7 @@ import (
 const relocateWait = 2 * time.Second
 
 // MoveSession has the owner of a session, whichever node that is, hand it over to another
-// node, as HandOverSession does. It returns the former owner, which is the target node
+// node, as [Peer.HandOverSession] does. It returns the former owner, which is the target node
 // if the session was there already. ctx bounds how long the session's running calls may
 // take to end, and how long other calls may keep its worker busy.
 //
@@ -97,5 +97,5 @@ func (r *routes) tryRelocate(ctx context.Context, id driver.SessionID, to driver
 		err = r.peers.MoveSession(ctx, from.Node, id, to)
 		return from, located(err, from.Node)
 	}
-	return from, r.host.HandOverSession(sessions.ByHand(ctx), id, to)
+	return from, r.host.peer.HandOverSession(sessions.ByHand(ctx), id, to)
 }

@@ -18,7 +18,7 @@ import (
 
 // room is what a node says of itself.
 func (n *owners) room(id string) balance.NodeRoom {
-	return balance.NodeRoom{Owner: n.owner(id), Pools: n.rigs[id].Room()}
+	return balance.NodeRoom{Owner: n.owner(id), Pools: n.rigs[id].Peer().Room()}
 }
 
 func (n *owners) rooms() (all []balance.NodeRoom) {
@@ -162,7 +162,7 @@ func TestNodeThatLagsCatchesUpBeforeItMovesASession(t *testing.T) {
 
 func (n *owners) handOverOf(id driver.SessionID, from, to string) {
 	n.Helper()
-	if err := n.rigs[from].HandOverSession(n.Context(), id, n.owner(to)); err != nil {
+	if err := n.rigs[from].Peer().HandOverSession(n.Context(), id, n.owner(to)); err != nil {
 		n.Fatal(err)
 	}
 }

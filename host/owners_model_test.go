@@ -231,7 +231,7 @@ func (m *ownersModel) handOver(rt *rapid.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	go func() {
 		defer cancel()
-		_ = m.nodes.rigs[from].HandOverSession(ctx, id, m.nodes.owner(to)) // it may be anybody's
+		_ = m.nodes.rigs[from].Peer().HandOverSession(ctx, id, m.nodes.owner(to)) // it may be anybody's
 	}()
 	synctest.Wait()
 }
@@ -241,7 +241,7 @@ func (m *ownersModel) empty(rt *rapid.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	go func() {
 		defer cancel()
-		_, _, _ = m.nodes.rigs[from].HandOver(ctx)
+		_, _, _ = m.nodes.rigs[from].Peer().HandOverAll(ctx)
 	}()
 	synctest.Wait()
 }

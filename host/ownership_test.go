@@ -37,7 +37,7 @@ func newOwners(n *nodes) *owners {
 		o.deaf[id] = &atomic.Bool{}
 		m.OnOwner = func(c driver.OwnerChange) {
 			if !o.deaf[id].Load() {
-				n.rigs[id].OwnerChanged(c)
+				n.rigs[id].Peer().OwnerChanged(c)
 			}
 		}
 	}
@@ -90,7 +90,7 @@ func (n *owners) lose(id, to string) {
 
 // comesBack is the node's return under a new incarnation.
 func (n *owners) comesBack(id string) {
-	n.rigs[id].Disown()
+	n.rigs[id].Peer().Disown()
 	n.members[id].Register()
 	n.members[id].SetReachable(true)
 	n.deaf[id].Store(false)
@@ -255,7 +255,7 @@ func TestDisownKillsWorkersThatRunASessionsCallOrArePinned(t *testing.T) {
 		without := r.open(driver.Request{Tool: "busy"})
 		waiting := r.start(n.Context(), driver.Request{Tool: "echo", Session: "running"})
 		n.members["n1"].SetLease(false)
-		r.Disown()
+		r.Peer().Disown()
 		for _, w := range r.launcher.Workers() {
 			id := w.Spec.Worker
 			want := id == strict.Worker() || id == running.Worker()
@@ -350,10 +350,10 @@ func TestOutdatedOwnerChangeDoesNothing(t *testing.T) {
 		old := r.sessionsOf()[0]
 		old.Epoch--
 		other, _ := n.members["n2"].Self()
-		r.OwnerChanged(driver.OwnerChange{Session: old, Owner: other})
-		r.OwnerChanged(driver.OwnerChange{Session: driver.Session{ID: "s"}})
-		r.OwnerChanged(driver.OwnerChange{Session: r.sessionsOf()[0], Owner: old.Owner, Mine: true})
-		r.OwnerChanged(driver.OwnerChange{Session: driver.Session{ID: "unknown", Epoch: 9}, Owner: other})
+		r.Peer().OwnerChanged(driver.OwnerChange{Session: old, Owner: other})
+		r.Peer().OwnerChanged(driver.OwnerChange{Session: driver.Session{ID: "s"}})
+		r.Peer().OwnerChanged(driver.OwnerChange{Session: r.sessionsOf()[0], Owner: old.Owner, Mine: true})
+		r.Peer().OwnerChanged(driver.OwnerChange{Session: driver.Session{ID: "unknown", Epoch: 9}, Owner: other})
 		if err := <-running; err != nil {
 			n.Error(err)
 		}
@@ -394,7 +394,7 @@ func TestRoomIsWhatIsLeftOfMaxSessions(t *testing.T) {
 		synctest.Wait()
 		want := func(n uint32) {
 			r.Helper()
-			if d := cmp.Diff(map[string]uint32{"ml": n, "broken": 0}, r.Room()); d != "" {
+			if d := cmp.Diff(map[string]uint32{"ml": n, "broken": 0}, r.Peer().Room()); d != "" {
 				r.Errorf("room (-want +got):\n%s", d)
 			}
 		}
@@ -413,7 +413,7 @@ func TestRoomIsWhatIsLeftOfMaxSessions(t *testing.T) {
 func TestSavedBytesAreBounded(t *testing.T) {
 	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.MaxSaved, c.MaxSessions = 10, 2 }, func(r *rig) {
 		take := func(id driver.SessionID, size int) error {
-			return r.TakeSaved(driver.SavedSession{ID: id, Epoch: 1, Saved: []byte(strings.Repeat("x", size))})
+			return r.Peer().TakeSaved(driver.SavedSession{ID: id, Epoch: 1, Saved: []byte(strings.Repeat("x", size))})
 		}
 		r.wantReason(take("a", 11), errdefs.PayloadTooLarge)
 		r.wantReason(take("", 1), errdefs.InvalidArguments)

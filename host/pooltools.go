@@ -68,7 +68,7 @@ func (t *poolTools) serve(ctx context.Context, conf *pool.Config, from driver.Wo
 		}
 	}
 	switch {
-	case inv.Tool == jobwire.Tool && t.host.stored != nil:
+	case inv.Tool == jobwire.Tool:
 		return t.serveJobs(ctx, conf.Settings.Sandbox != "", from, inv)
 	case conf.HostTools == nil:
 		return t.host.ServeTool(ctx, from, inv)

@@ -25,7 +25,7 @@ type ReloadOptions struct {
 // When ctx ends, no further worker is replaced. A reload waits for an earlier reload. Errors:
 // pool_not_found, start_failed and the other errors of a start, draining, and those of ctx.
 func (h *Host) Reload(ctx context.Context, pool string, opts ReloadOptions) error {
-	pools, err := h.poolsNamed(pool)
+	pools, err := h.resolver.poolsNamed(pool)
 	if err != nil {
 		return err
 	}
@@ -58,16 +58,4 @@ func (h *Host) reloadPool(ctx context.Context, p *pool.Pool, tell func(pool.Relo
 		_, err = p.Staying()
 	}
 	return err
-}
-
-// poolsNamed returns one pool, or all pools for an empty name.
-func (h *Host) poolsNamed(name string) ([]*pool.Pool, error) {
-	if name == "" {
-		return h.pools.Serving(), nil
-	}
-	p := h.pools.Named(name)
-	if p == nil {
-		return nil, h.poolNotFound(name)
-	}
-	return []*pool.Pool{p}, nil
 }

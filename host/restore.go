@@ -10,34 +10,34 @@ import (
 )
 
 // reattachWorkers gives the workers of an earlier host seats in their pools, and returns the ids of the seated workers.
-func (h *Host) reattachWorkers(ctx context.Context) []driver.WorkerID {
-	if h.cfg.Launcher == nil {
+func (o *Handover) reattachWorkers(ctx context.Context) []driver.WorkerID {
+	if o.host.cfg.Launcher == nil {
 		return nil
 	}
-	survivors := h.cfg.Launcher.Survivors()
-	h.callIDs.ExpectSurvivors(len(survivors), h.cfg.Launcher.LastLoss())
-	return h.sessions.SeatSurvivors(ctx, survivors)
+	survivors := o.host.cfg.Launcher.Survivors()
+	o.host.callIDs.ExpectSurvivors(len(survivors), o.host.cfg.Launcher.LastLoss())
+	return o.host.sessions.SeatSurvivors(ctx, survivors)
 }
 
 // restoreSessions takes over this node's sessions from the registry.
-func (h *Host) restoreSessions(ctx context.Context) error {
-	if err := h.sessions.OwnRecorded(ctx, ""); err != nil {
+func (o *Handover) restoreSessions(ctx context.Context) error {
+	if err := o.host.sessions.OwnRecorded(ctx, ""); err != nil {
 		return err
 	}
-	h.callIDs.OwnersChanged()
+	o.host.callIDs.OwnersChanged()
 	return nil
 }
 
 // restoreLater calls restoreSessions until the registry can tell the sessions, or ctx ends.
 // Until then no call of a session runs here.
-func (h *Host) restoreLater(ctx context.Context) {
+func (o *Handover) restoreLater(ctx context.Context) {
 	for sleep.For(ctx, procrecords.ReadRetry) {
-		err := h.restoreSessions(ctx)
+		err := o.restoreSessions(ctx)
 		if err == nil || ctx.Err() != nil {
 			return
 		}
 		if errdefs.ReasonOf(err) != errdefs.NoQuorum {
-			h.log.Error("the sessions of the last host can't be read", "error", err)
+			o.host.log.Error("the sessions of the last host can't be read", "error", err)
 			return
 		}
 	}

@@ -20,7 +20,7 @@ import (
 // same registry; change alters its configuration.
 func (r *rig) restart(s *spy, change func(*host.Config, *hosttest.Launcher)) *rig {
 	r.Helper()
-	r.Leave()
+	r.Handover().Leave()
 	if err := r.stop(); err != nil {
 		r.Fatalf("Run: %v", err)
 	}
@@ -246,7 +246,7 @@ func TestLeaveLetsCallsFinishAndThenCutsThemShort(t *testing.T) {
 		r.ready()
 		work := r.start(r.Context(), driver.Request{Tool: "work"})
 		busy := r.start(r.Context(), driver.Request{Tool: "busy"})
-		r.Leave()
+		r.Handover().Leave()
 		var late <-chan error
 		took := timed(func() {
 			ended := make(chan error, 1)
@@ -289,7 +289,7 @@ func TestLeaveGivesUpWorkersThatAreStarting(t *testing.T) {
 	}
 	inBubble(t, change, func(r *rig) {
 		synctest.Wait()
-		r.Leave()
+		r.Handover().Leave()
 		if took := timed(func() { _ = r.stop() }); took != 0 {
 			r.Errorf("Run ended after %s, want at once", took)
 		}
@@ -363,7 +363,7 @@ func TestLeaveEndsAWorkerWhoseCallDoesNotStop(t *testing.T) {
 	inBubble(t, brief, func(r *rig) {
 		r.ready()
 		stuck := r.open(driver.Request{Tool: "stuck"})
-		r.Leave()
+		r.Handover().Leave()
 		if err := r.stop(); err != nil {
 			r.Error(err)
 		}

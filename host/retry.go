@@ -159,3 +159,21 @@ func (c *Call) rerun() bool {
 func (c *Call) idempotent() bool {
 	return c.req.Idempotent || (c.target.tool != nil && c.target.tool.Idempotent)
 }
+
+// markFenced turns the error of a forwarded call into fenced when its worker was killed
+// because this node doesn't own the session any more. The node that forwarded the call then
+// looks for the new owner.
+func (c *Call) markFenced(ctx context.Context, err error) error {
+	r := c.host.routes
+	if r == nil || !c.isForwarded || c.req.Session == "" || errdefs.ReasonOf(err) != errdefs.WorkerCrashed {
+		return err
+	}
+	owner, _, unknown := r.owners.Owner(ctx, c.req.Session)
+	if unknown == nil && r.owners.OfSession(ctx, c.req.Session, owner) == sessions.OwnedHere {
+		return err
+	}
+	e := errdefs.Wrap(errdefs.Fenced, err, "the session isn't this node's any more")
+	e.MayHaveRun = errdefs.MayHaveRun(err)
+	e.Where = errdefs.Of(err).Where
+	return e
+}

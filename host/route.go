@@ -142,7 +142,7 @@ func (r *routes) try(o opening, c *Call) (node string, err error) {
 	if ownership == sessions.OwnedHere {
 		err = r.host.sessions.RefuseOwnerless(o.wait, c.req.Session, owner)
 	}
-	if (ownership == sessions.OwnedHere && err == nil) || r.host.hostTool(o.wait, c.req) != nil {
+	if (ownership == sessions.OwnedHere && err == nil) || r.host.resolver.hostTool(o.wait, c.req) != nil {
 		return "", r.runHere(o, c)
 	}
 	if err != nil {
@@ -176,7 +176,7 @@ func (r *routes) runHere(o opening, c *Call) error {
 	if c.wasRemote() {
 		return r.forward(o, c, forwardTarget{pool: c.req.Pool})
 	}
-	return r.host.openHere(o, c)
+	return c.openHere(o)
 }
 
 // wasRemote reports whether the call was on another node and has no target here. Its fields

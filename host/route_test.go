@@ -340,20 +340,20 @@ func TestNodeThatLagsWaitsToHearOfItsSession(t *testing.T) {
 func TestForwardedCallIsRefusedByANodeThatIsNotTheOwner(t *testing.T) {
 	bubbleOf(t, 2, nil, func(n *nodes) {
 		n.opened("s", "n1")
-		_, err := n.rigs["n2"].OpenForwarded(n.Context(), driver.Forwarded{Request: driver.Request{Tool: "echo", Session: "s"}, ID: "x", From: "n3"})
+		_, err := n.rigs["n2"].Peer().Open(n.Context(), driver.Forwarded{Request: driver.Request{Tool: "echo", Session: "s"}, ID: "x", From: "n3"})
 		e := n.rigs["n2"].wantReason(err, errdefs.SessionMoved)
 		if n.rigs["n2"].wantRan(e, false); e.Hint != "ask node n1" || e.Where.Call != "x" {
 			n.Errorf("%v", err)
 		}
 		n.members["n1"].SetLease(false)
-		_, err = n.rigs["n1"].OpenForwarded(n.Context(), driver.Forwarded{Request: driver.Request{Tool: "echo", Session: "s"}, ID: "x", From: "n3"})
+		_, err = n.rigs["n1"].Peer().Open(n.Context(), driver.Forwarded{Request: driver.Request{Tool: "echo", Session: "s"}, ID: "x", From: "n3"})
 		n.rigs["n1"].wantReason(err, errdefs.Fenced)
 		for name, f := range map[string]driver.Forwarded{
 			"no id":         {Request: driver.Request{Tool: "echo"}},
 			"bad tool":      {Request: driver.Request{Tool: "é"}, ID: "x"},
 			"deep ancestry": {Request: driver.Request{Tool: "echo"}, ID: "x", Ancestors: make([]driver.SessionID, 2000)},
 		} {
-			if _, err := n.rigs["n1"].OpenForwarded(n.Context(), f); err == nil {
+			if _, err := n.rigs["n1"].Peer().Open(n.Context(), f); err == nil {
 				n.Errorf("%s: accepted", name)
 			}
 		}
@@ -426,7 +426,7 @@ func TestNestedCallBeginsOnANodeThatDrains(t *testing.T) {
 		stopped := make(chan error, 1)
 		go func() { stopped <- n.rigs["n2"].stop() }()
 		time.Sleep(time.Second)
-		_, err := n.rigs["n2"].OpenForwarded(n.Context(), driver.Forwarded{Request: driver.Request{Tool: "echo", Session: "s"}, ID: "x", From: "n1"})
+		_, err := n.rigs["n2"].Peer().Open(n.Context(), driver.Forwarded{Request: driver.Request{Tool: "echo", Session: "s"}, ID: "x", From: "n1"})
 		n.rigs["n2"].wantReason(err, errdefs.Draining)
 		if err := <-out; err != nil {
 			n.Errorf("nested: %v", err)
@@ -483,7 +483,7 @@ func TestAnyNodeClosesASessionOnItsOwner(t *testing.T) {
 			n.Errorf("closing what isn't there: %v", err)
 		}
 		n.opened("t", "n1")
-		n.rigs["n2"].wantReason(n.rigs["n2"].CloseForwarded(n.Context(), "t"), errdefs.SessionMoved)
+		n.rigs["n2"].wantReason(n.rigs["n2"].Peer().CloseSession(n.Context(), "t"), errdefs.SessionMoved)
 	})
 }
 

@@ -181,7 +181,7 @@ func (u *unrest) evacuate(id string) {
 // mend gives a node back, as a new start of it: its lease was gone for good.
 func (u *unrest) mend(id string) {
 	n := u.members[id]
-	u.rigs[id].Disown()
+	u.rigs[id].Peer().Disown()
 	n.SetReachable(true)
 	n.SetHung(false)
 	n.SetDelay(0)

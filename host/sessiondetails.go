@@ -52,9 +52,3 @@ func (h *Host) useOf(ctx context.Context, s SessionStatus) (driver.SessionUse, e
 	defer cancel()
 	return h.routes.peers.SessionUse(ctx, s.Node, s.ID)
 }
-
-// SessionUse says how a session of this node is used. It may have to ask the store of jobs. Errors:
-// session_not_found.
-func (h *Host) SessionUse(ctx context.Context, id driver.SessionID) (driver.SessionUse, error) {
-	return h.sessions.UseOf(ctx, id)
-}

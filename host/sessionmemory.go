@@ -4,16 +4,12 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/callids"
 	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
-
-// UseMemoryStore gives the host the store for the memory of sessions. Package embed calls it before Run.
-func (h *Host) UseMemoryStore(store checkpoint.Store) { h.sessions.Memory.UseStore(store) }
 
 // CheckpointTrial chooses the checkpoints on which a pool's new code is tried. It's for the deploys of this module.
 func (h *Host) CheckpointTrial(ctx context.Context, pool string) *durability.Trial {
@@ -38,20 +34,6 @@ func (h *Host) offerSessionTools() {
 	h.tools.BuiltIn(driver.Tool{Name: driver.StateSet, Description: "Changes the state of the calling tool's session."}, s.SetState)
 	h.tools.BuiltIn(driver.Tool{Name: durability.OpenTool, Description: "Says where the memory of the calling tool's session is."}, s.Memory.Open)
 	h.tools.BuiltIn(driver.Tool{Name: durability.HoldTool, Description: "Records that the calling worker has its session's memory."}, s.Memory.Hold)
-}
-
-// resumeWorker takes over what a reattached worker has kept.
-func (h *Host) resumeWorker(kept pool.Kept) {
-	h.sessions.Memory.Reattached(kept.Worker)
-	h.callIDs.Resume(kept)
-}
-
-// doubt is callids.Engine.Doubt.
-func (h *Host) doubt(kept pool.Kept, call driver.KeptCall) callids.Doubt {
-	if d := h.sessions.Memory.Doubt(kept, call); d != nil {
-		return d
-	}
-	return nil
 }
 
 // session is the attempt's session on this node, or nil.

@@ -131,7 +131,7 @@ func TestPrefetchedCallsOfSessionsHaveNotRunWhenTheLeaseEnds(t *testing.T) {
 	bubbleOf(t, 1, func(_ string, c *host.Config, l *hosttest.Launcher) { h.configure(c, l) }, func(n *nodes) {
 		calls := h.stall(n.rigs["n1"])
 		n.members["n1"].SetLease(false)
-		n.rigs["n1"].LeaseEnded()
+		n.rigs["n1"].Peer().LeaseEnded()
 		for _, call := range calls {
 			n.wantError("a call that waited in its worker", <-call, errdefs.Fenced)
 		}
@@ -146,7 +146,7 @@ func TestEndOfASessionCostsTheWorkerOfItsPrefetchedCallNothing(t *testing.T) {
 	for name, end := range map[string]func(*nodes) error{
 		"terminated": func(n *nodes) error { return n.rigs["n1"].TerminateSession(n.Context(), "a") },
 		"gone from the registry": func(n *nodes) error {
-			defer n.rigs["n1"].OwnerChanged(driver.OwnerChange{Session: driver.Session{ID: "a"}})
+			defer n.rigs["n1"].Peer().OwnerChanged(driver.OwnerChange{Session: driver.Session{ID: "a"}})
 			return n.members["n1"].CloseSession(n.Context(), "a", false)
 		},
 	} {

@@ -381,7 +381,7 @@ func TestSurvivorsServeTheirSessionsAndCountAlthoughNoWorkerStarts(t *testing.T)
 		time.Sleep(time.Minute)
 		next.fails(driver.Request{Tool: "echo", Session: "shop/b", Caller: "shop"}, errdefs.SessionQuota)
 		next.fails(driver.Request{Tool: "echo", Session: "new"}, errdefs.NoWorkers)
-		if next.ranOn(driver.Request{Session: "shop/a", Caller: "shop"}) != home || next.Room()["ml"] > 0 {
+		if next.ranOn(driver.Request{Session: "shop/a", Caller: "shop"}) != home || next.Peer().Room()["ml"] > 0 {
 			r.Error("the session has lost its worker, or the node offers room")
 		}
 	})
@@ -461,7 +461,7 @@ func TestCallsOfAConcurrentSessionCountOnceAndStayInItsWorker(t *testing.T) {
 			return r.do(ctx, driver.Request{Tool: "echo", Session: "ann"})
 		}, "nest")
 		r.fails(driver.Request{Tool: "ask", Payload: []byte("nest"), Session: "ann"}, errdefs.CallCycle)
-		if r.Room()["ml"] > 0 {
+		if r.Peer().Room()["ml"] > 0 {
 			r.Error("a full pool offers room")
 		}
 		r.wantLive(3)

@@ -41,7 +41,7 @@ type Status struct {
 func (h *Host) Status() Status {
 	s := Status{
 		Node: h.cfg.Node, State: h.state(), StartedAt: h.started,
-		Sessions: h.sessions.Len(), Jobs: h.countJobs(), Refused: h.refused.ByReason(), Forwarded: h.routes.forwarded(),
+		Sessions: h.sessions.Len(), Jobs: h.callIDs.Jobs() + h.stored.Running(), Refused: h.refused.ByReason(), Forwarded: h.routes.forwarded(),
 	}
 	for _, p := range h.pools.Serving() {
 		s.Pools = append(s.Pools, p.Status())
@@ -89,7 +89,7 @@ func (h *Host) ToolCalls() map[string]map[string]stats.ToolTotals {
 func (h *Host) CheckPool(ctx context.Context, name string) error {
 	p := h.pools.Named(name)
 	if p == nil {
-		return h.poolNotFound(name)
+		return h.resolver.poolNotFound(name)
 	}
 	return p.Check(ctx)
 }

@@ -2,32 +2,21 @@ package host
 
 import (
 	"context"
-	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
-	"github.com/snakepit-go/snakepit/host/internal/sessions"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// UseStoredJobs lets package embed answer for stored jobs. It's called before Run.
-func (h *Host) UseStoredJobs(stored jobs.Stored) jobs.Lookups {
-	h.stored = stored
+// jobLookups returns what stored jobs need of the host beside its exported methods.
+func (h *Host) jobLookups() jobs.Lookups {
 	return jobs.Lookups{
 		Target: h.findTarget, Session: h.cfg.Registry.Session, Shares: h.jobShares,
 		OwnTools: func() []driver.OfferedTool { return h.ownTools("") }, OthersTools: h.othersTools,
 		KnowsCall: h.callIDs.Knows, MarkDelivered: h.callIDs.MarkDelivered, Reserve: h.callIDs.Reserve, OnFailure: h.cfg.OnFailure,
 	}
-}
-
-func (h *Host) othersTools() (tools []driver.OfferedTool) {
-	for _, t := range h.catalog.All() {
-		tools = append(tools, t.OfferedTool)
-	}
-	return tools
 }
 
 func (h *Host) jobShares() map[string]jobs.Share {
@@ -38,41 +27,6 @@ func (h *Host) jobShares() map[string]jobs.Share {
 		}
 	}
 	return shares
-}
-
-// admit asks the pool's breaker. A stored job is never its probe: a bad one would open it again.
-func (c *Call) admit() (probe uint64, err error) {
-	if jobs.IsRunID(c.id) {
-		return 0, c.target.pool.RefusesCall(0)
-	}
-	return c.target.pool.AdmitCall()
-}
-
-// placeJob is placeInTurn within the jobs' share. A job gets here with its id claimed, and with its session's turn, so neither
-// wait takes a slot.
-func (c *Call) placeJob(ctx context.Context, turn *sessions.Turn, t *pool.Ticket) (*attempt, error) {
-	free, err := c.host.stored.TakeSlot(ctx, c.target.pool.Name(), c.id, c.req.Session != "")
-	if err != nil {
-		c.count(errdefs.New(errdefs.Cancelled, "the job goes back to its queue")) // No caller has seen a failure.
-		turn.Pass()
-		return nil, err
-	}
-	t.MarkStored()
-	a, err := c.placeInTurn(ctx, turn, t)
-	if err != nil {
-		free()
-		return nil, err
-	}
-	a.onRelease = free
-	return a, nil
-}
-
-// showChunks lets the attempt of a stored job be followed, if its worker can send the chunks and still make their list.
-func showChunks(inv *driver.Invocation, worker driver.Description) {
-	if slices.Contains(worker.Capabilities, driver.GathersStreams) {
-		inv.Metadata = withEntry(inv.Metadata, driver.GatherKey, "")
-		_, inv.Stream = inv.Metadata[driver.GatherKey]
-	}
 }
 
 // askStoredJobs answers a call of jobwire.Tool. That needs no worker, so it's also answered while the host drains. No upgrade
@@ -93,31 +47,28 @@ func (h *Host) askStoredJobs(ctx context.Context, req driver.Request) (*Call, er
 	return c, nil
 }
 
-// openOrReadJob is open. For an id that no call has, it reads the stored job with that id.
-func (h *Host) openOrReadJob(ctx context.Context, c *Call) error {
-	if c.req.Tool != driver.Result || h.stored == nil || !c.op.MayMeanStoredJob() {
-		return h.open(ctx, c)
-	}
+// openOrReadJob is open for a request that reads by an id. For an id that no call has, it reads the stored job with that id.
+func (c *Call) openOrReadJob(ctx context.Context) error {
 	var noCall error
 	if !jobwire.AsksOnlyForJob(c.req.Payload) {
-		noCall = h.open(ctx, c)
+		noCall = c.open(ctx)
 		if errdefs.ReasonOf(noCall) != errdefs.CallNotFound {
 			return noCall
 		}
 	}
-	read, err := h.stored.Find(ctx, c.req)
+	read, err := c.host.stored.Find(ctx, c.req)
 	switch {
 	case noCall != nil && errdefs.ReasonOf(err) == errdefs.CallNotFound:
 		return noCall
 	case err != nil:
 		return err
 	}
-	return h.readJob(ctx, c, read)
+	return c.readJob(ctx, read)
 }
 
 // readJob waits like any reader of an id, so an upgrade leaves the reader to the next host. A stop doesn't wait for it.
-func (h *Host) readJob(ctx context.Context, c *Call, read jobs.Reader) error {
-	if err := h.life.Enter(lifetime.WhileDraining); err != nil {
+func (c *Call) readJob(ctx context.Context, read jobs.Reader) error {
+	if err := c.host.life.Enter(lifetime.WhileDraining); err != nil {
 		return err
 	}
 	reading, stop := context.WithCancelCause(ctx)
@@ -125,7 +76,7 @@ func (h *Host) readJob(ctx context.Context, c *Call, read jobs.Reader) error {
 	a := &attempt{call: c, run: run, place: &driver.Place{}, atHome: true, resumable: c.enterResumable()}
 	c.target.tool, c.retryStart = &driver.Tool{Name: driver.Result}, nil
 	c.attempt.Store(a)
-	h.life.Go(func() {
+	c.host.life.Go(func() {
 		defer a.release()
 		result, err := read(reading, func(m driver.Message) error { return run.pass(reading, m) })
 		if cause := context.Cause(reading); err != nil && errdefs.ReasonOf(cause) == errdefs.Draining {
@@ -133,7 +84,7 @@ func (h *Host) readJob(ctx context.Context, c *Call, read jobs.Reader) error {
 		}
 		run.finish(result, err)
 	})
-	h.life.Go(func() { h.endAtStop(reading, stop) })
+	c.host.life.Go(func() { c.host.endAtStop(reading, stop) })
 	return nil
 }
 
@@ -196,32 +147,24 @@ func (t *poolTools) serveJobs(ctx context.Context, isConfined bool, from driver.
 	}
 	ctx, cancel := until(ctx, inv.Deadline)
 	defer cancel()
-	t.host.detaching.asked.Add(1)
-	defer t.host.detaching.answered.Add(1)
+	t.host.handover.detaching.asked.Add(1)
+	defer t.host.handover.detaching.answered.Add(1)
 	return t.host.stored.ServeWorker(ctx, t.pool.Name(), t.pool.CallerOf(from, inv.ID), inv)
 }
 
 // hasDueJob is sessions.Config.HasDueJob.
 func (h *Host) hasDueJob(ctx context.Context, id driver.SessionID) bool {
-	return h.stored != nil && h.stored.HasDueJob(ctx, id)
+	return h.stored.HasDueJob(ctx, id)
 }
 
 // mayHaveJob is sessions.Config.MayHaveJob.
 func (h *Host) mayHaveJob(ctx context.Context, id driver.SessionID) bool {
-	return h.stored != nil && h.stored.MayHaveJob(ctx, id)
-}
-
-// countJobs counts the jobs of both kinds that need this node.
-func (h *Host) countJobs() int {
-	if h.stored == nil {
-		return h.callIDs.Jobs()
-	}
-	return h.callIDs.Jobs() + h.stored.Running()
+	return h.stored.MayHaveJob(ctx, id)
 }
 
 // endJobs ends the stored jobs of a session, unless closing that has failed with err.
 func (h *Host) endJobs(ctx context.Context, id driver.SessionID, err error) error {
-	if err == nil && h.stored != nil {
+	if err == nil {
 		h.stored.EndSession(ctx, id)
 	}
 	return err

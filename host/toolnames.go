@@ -15,20 +15,20 @@ import (
 // The tools of clients yield, because a client mustn't take over everybody else's calls.
 
 // checkNameIsFree refuses a host tool that yields to a pool's tool on this node.
-func (h *Host) checkNameIsFree(tool *HostTool) error {
+func (s *resolver) checkNameIsFree(tool *HostTool) error {
 	if !tool.Yields || tool.Returning {
 		return nil
 	}
-	for _, p := range h.pools.Serving() {
+	for _, p := range s.pools.Serving() {
 		if toolcatalog.InPool(p, tool.Name) {
 			e := errdefs.New(errdefs.Exists, "pool %s has a tool %s", p.Name(), tool.Name)
 			e.Hint = "choose another name; or set the host tool's option Override, and calls that name no pool will run it in place of the pool's"
 			return e
 		}
 	}
-	for _, t := range h.catalog.Named(tool.Name) {
+	for _, t := range s.catalog.Named(tool.Name) {
 		if t.Pool != "" {
-			h.log.Warn("a host tool has the name of another node's tool: calls to this node that name no pool run the host tool",
+			s.log.Warn("a host tool has the name of another node's tool: calls to this node that name no pool run the host tool",
 				"tool", tool.Name, "pool", t.Pool, "on", t.Node)
 			break
 		}
@@ -38,12 +38,12 @@ func (h *Host) checkNameIsFree(tool *HostTool) error {
 
 // hostTool finds the host tool that a request means; nil: there's none, or the request means
 // a pool's tool.
-func (h *Host) hostTool(ctx context.Context, r driver.Request) *toolcatalog.HostTool {
+func (s *resolver) hostTool(ctx context.Context, r driver.Request) *toolcatalog.HostTool {
 	if r.Pool != "" {
 		return nil
 	}
-	t := h.tools.Find(r.Tool)
-	if t == nil || !t.Yields || h.poolWith(ctx, r) == nil {
+	t := s.tools.Find(r.Tool)
+	if t == nil || !t.Yields || s.poolWith(ctx, r) == nil {
 		return t
 	}
 	return nil
@@ -51,9 +51,9 @@ func (h *Host) hostTool(ctx context.Context, r driver.Request) *toolcatalog.Host
 
 // poolWith finds the pool that has the tool of a request without a pool. It returns nil if no
 // pool has the tool yet, or if several have it and the request could mean any of them.
-func (h *Host) poolWith(ctx context.Context, r driver.Request) *pool.Pool {
+func (s *resolver) poolWith(ctx context.Context, r driver.Request) *pool.Pool {
 	var having []*pool.Pool
-	for _, p := range h.pools.Serving() {
+	for _, p := range s.pools.Serving() {
 		if toolcatalog.InPool(p, r.Tool) {
 			having = append(having, p)
 		}
@@ -61,7 +61,7 @@ func (h *Host) poolWith(ctx context.Context, r driver.Request) *pool.Pool {
 	if len(having) == 0 {
 		return nil
 	}
-	if p := h.sessionPool(ctx, r.Session); p != nil {
+	if p := s.sessionPool(ctx, r.Session); p != nil {
 		having = slices.DeleteFunc(having, func(x *pool.Pool) bool { return x != p })
 	}
 	if len(having) != 1 {
@@ -71,17 +71,9 @@ func (h *Host) poolWith(ctx context.Context, r driver.Request) *pool.Pool {
 }
 
 // sessionPool is the pool of a session; nil: the session isn't known.
-func (h *Host) sessionPool(ctx context.Context, id driver.SessionID) *pool.Pool {
-	if p := h.sessions.PoolOf(id); p != nil {
+func (s *resolver) sessionPool(ctx context.Context, id driver.SessionID) *pool.Pool {
+	if p := s.sessions.PoolOf(id); p != nil {
 		return p
 	}
-	return h.recorded(ctx, id)
-}
-
-// toolsChanged is called when a pool may have got other tools.
-func (h *Host) toolsChanged(name string) {
-	h.toolPublisher.Wake()
-	if p := h.pools.Named(name); p != nil {
-		h.tools.NoteSameNames(p)
-	}
+	return s.recorded(ctx, id)
 }

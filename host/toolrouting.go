@@ -26,7 +26,7 @@ func (r *routes) routeByTool(o opening, c *Call) (node string, err error) {
 	case missing == nil && r.spills(o.whole, c):
 		return r.spill(o, c)
 	case missing == nil:
-		return "", r.host.openHere(o, c)
+		return "", c.openHere(o)
 	case !calls.MayBeElsewhere(missing):
 		return "", missing
 	}
@@ -100,7 +100,7 @@ func (r *routes) offerFirst(o opening, c *Call, offers []driver.NodeTool) (node 
 			return node, err
 		}
 	}
-	return "", r.host.openHere(o, c)
+	return "", c.openHere(o)
 }
 
 // mayTryNextNode is calls.MayTryNextNode. Another node's quota doesn't fail a session that this node has passed on.

@@ -365,7 +365,7 @@ func TestWorkersSeeTheHostToolsOfAllNodes(t *testing.T) {
 			n.Errorf("%+v", list)
 		}
 		n.rigs["n1"].fails(driver.Request{Tool: "ask", Payload: []byte("hidden")}, errdefs.ToolNotFound)
-		_, err := n.rigs["n2"].ServePeerTool(n.Context(), driver.Invocation{Tool: "hidden"})
+		_, err := n.rigs["n2"].Peer().ServeTool(n.Context(), driver.Invocation{Tool: "hidden"})
 		n.rigs["n2"].wantReason(err, errdefs.ToolNotFound)
 	})
 }
@@ -383,7 +383,7 @@ func TestHostToolOfAnotherNodeEndsWithTheHostThatRunsIt(t *testing.T) {
 			n.Errorf("stopped after %s", took)
 		}
 		n.rigs["n1"].wantReason(<-out, errdefs.Draining)
-		_, err := n.rigs["n2"].ServePeerTool(n.Context(), driver.Invocation{Tool: "slow"})
+		_, err := n.rigs["n2"].Peer().ServeTool(n.Context(), driver.Invocation{Tool: "slow"})
 		n.rigs["n2"].wantReason(err, errdefs.Draining)
 	})
 }

@@ -17,8 +17,8 @@ const toolTimeoutMargin = 250 * time.Millisecond
 // cancelling the run, or nil if the run is done.
 func (a *attempt) awaitEnd(ctx context.Context) *errdefs.Error {
 	if a.goesOnWithID() {
-		a.call.host.detaching.withID.Add(1)
-		defer a.call.host.detaching.withID.Add(-1)
+		a.call.host.handover.detaching.withID.Add(1)
+		defer a.call.host.handover.detaching.withID.Add(-1)
 	}
 	if a.grant != nil && a.call.target.tool.Timeout > 0 {
 		return a.awaitTimeout(ctx, a.call.target.tool.Timeout)

@@ -130,18 +130,6 @@ func newWeek(t *testing.T, maxSessions int, ttl time.Duration) *week {
 	t.Helper()
 	w := &week{workers: newStoringLauncher(), dir: t.TempDir(), maxSessions: maxSessions, ttl: ttl, gap: 2 * ttl / time.Duration(maxSessions)}
 	registry, command := registry.NewLocal(maxSessions), driver.Command{Path: "fake", Adapter: "fake.py"}
-	rarely := pool.Heartbeat{Interval: 24 * time.Hour} // A week of probes would take minutes.
-	h, err := host.New(host.Config{
-		Launcher: w.workers, Registry: registry, SessionTTL: ttl, MaxSessions: maxSessions,
-		MaxCallIDs: 2 * (int(resultTTL/cmp.Or(w.gap, resultTTL)) + regulars*int(resultTTL/time.Minute)),
-		Pools: []pool.Config{
-			{Name: "async", Command: command, Heartbeat: rarely},
-			{Name: "sync", Command: command, Heartbeat: rarely, Memory: checkpoint.Settings{Sync: true}},
-		},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	const checkpointSize = 2 * 4096
 	memories := maxSessions/oneIn + 2*regulars
 	if ttl == 0 {
@@ -151,8 +139,20 @@ func newWeek(t *testing.T, maxSessions int, ttl time.Duration) *week {
 		Dir: filepath.Join(w.dir, "memory"), Listener: w.workers.store, Registry: registry.Memories(),
 		Limit: int64(memories) * checkpointSize,
 	})
-	h.UseMemoryStore(store)
-	journal := h.KeptResults().OpenJournal(filepath.Join(w.dir, "results"), resultTTL, hclog.NewNullLogger())
+	rarely := pool.Heartbeat{Interval: 24 * time.Hour} // A week of probes would take minutes.
+	h, err := host.New(host.Config{
+		MemoryStore: store,
+		Launcher:    w.workers, Registry: registry, SessionTTL: ttl, MaxSessions: maxSessions,
+		MaxCallIDs: 2 * (int(resultTTL/cmp.Or(w.gap, resultTTL)) + regulars*int(resultTTL/time.Minute)),
+		Pools: []pool.Config{
+			{Name: "async", Command: command, Heartbeat: rarely},
+			{Name: "sync", Command: command, Heartbeat: rarely, Memory: checkpoint.Settings{Sync: true}},
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	journal := h.Handover().KeptResults().OpenJournal(filepath.Join(w.dir, "results"), resultTTL, hclog.NewNullLogger())
 	w.rig = &rig{T: t, Host: h}
 
 	var engine, disks sync.WaitGroup

@@ -105,7 +105,7 @@ func (b registryBackups) RestoreSessions(ctx context.Context, backup io.Reader, 
 	progress := how.OnSession
 	how.OnSession = func(restored *driver.Session, counts driver.RestoreCounts) {
 		if restored != nil && b.h.node == nil {
-			b.h.engine.OwnerChanged(driver.OwnerChange{Session: *restored, Mine: true})
+			b.h.engine.Peer().OwnerChanged(driver.OwnerChange{Session: *restored, Mine: true})
 		}
 		if progress != nil {
 			progress(restored, counts)

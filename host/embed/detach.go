@@ -52,14 +52,14 @@ func (h *Host) isDetaching() bool { return h.detaches.Load() && h.Heir() == 0 }
 // beginDetach tells the engine and the other nodes that the host ends for a restart.
 func (h *Host) beginDetach(ctx context.Context) {
 	k := h.set.host
-	h.engine.Detach()
+	h.engine.Handover().Detach()
 	h.pauseNode(ctx, k.ShutdownTimeout+h.longestCancelGrace()+checkpoint.SealTime(k.ShutdownTimeout)+k.OrphanGrace)
 }
 
 // endDetach leaves the workers and the queued jobs to the next start. The engine has ended.
 func (h *Host) endDetach(ctx context.Context) error {
 	h.pauseNode(ctx, h.set.host.OrphanGrace)
-	err := files.Replace(h.jobsPath(), h.engine.PassedJobs(), files.Options{Sync: files.SyncNothing}) // A power cut ends the workers too.
+	err := files.Replace(h.jobsPath(), h.engine.Handover().PassedJobs(), files.Options{Sync: files.SyncNothing}) // A power cut ends the workers too.
 	return errors.Join(err, h.launcher.Leave(h.set.host.OrphanGrace))
 }
 
@@ -69,7 +69,7 @@ func (h *Host) jobsPath() string { return filepath.Join(h.dirs.Run(), jobsFile) 
 func (h *Host) openLeftJobs() {
 	jobs, err := os.ReadFile(h.jobsPath())
 	if err == nil {
-		h.queueLeftJobs = h.engine.Succeed(jobs)
+		h.queueLeftJobs = h.engine.Handover().Succeed(jobs)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		h.logger.Warn("the jobs that waited under the last host are lost", "error", err)
 	}

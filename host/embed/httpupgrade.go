@@ -63,15 +63,14 @@ func (h *Host) openPort() (err error) {
 	return err
 }
 
-// attachPort tells the new engine of the port, and of what has come with it.
+// attachPort tells the new engine of what has come with the port.
 func (h *Host) attachPort() {
 	port := h.http.port
 	if port == nil {
 		return
 	}
-	h.engine.UseCarrier(port.Carrier)
 	if port.Calls != nil {
-		h.http.startJobs = h.engine.Succeed(port.Engine.Jobs)
+		h.http.startJobs = h.engine.Handover().Succeed(port.Engine.Jobs)
 		port.Engine.Jobs = nil
 	}
 }
@@ -160,7 +159,7 @@ func (h *Host) settleHTTP(ctx context.Context, clientsAllow func(calls int64) bo
 	}
 	began := time.Now()
 	canLeave := func() bool {
-		calls, can := h.engine.CanLeaveCalls()
+		calls, can := h.engine.Handover().CanLeaveCalls()
 		return can && clientsAllow(calls)
 	}
 	if !h.http.port.Carrier.Settle(ctx, carry.Departure{Wait: h.set.host.UpgradeWait, CanLeave: canLeave}) {
@@ -169,8 +168,8 @@ func (h *Host) settleHTTP(ctx context.Context, clientsAllow func(calls int64) bo
 	if time.Since(began) >= h.set.host.UpgradeWait && !canLeave() {
 		h.logger.Warn("the upgrade waits no longer: any call that can't go on under the next process is cut short", "upgrade_wait", h.set.host.UpgradeWait)
 	}
-	h.handsOver()            // From here on a stop is the successor's job, which lets the running calls finish.
-	h.engine.LeaveCallsNow() //nolint:contextcheck // the save hooks have a time of their own
+	h.handsOver()                       // From here on a stop is the successor's job, which lets the running calls finish.
+	h.engine.Handover().LeaveCallsNow() //nolint:contextcheck // the save hooks have a time of their own
 	h.http.port.StopAccepting()
 	h.http.hostTools = h.hostToolNames()
 	return true

@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
+	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/storedjobs"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
@@ -30,10 +31,11 @@ const defaultRecordTTL = 30 * 24 * time.Hour
 // jobsFormatLevel is the level of the registry's rules whose nodes read format 2 of the jobs.
 const jobsFormatLevel = 7
 
-func (h *Host) newStoredJobs() *storedjobs.Layer {
+// newStoredJobs is host.Config.StoredJobs.
+func (h *Host) newStoredJobs(engine *host.Host, lookups jobs.Lookups) jobs.Stored {
 	k := h.set.host
 	cfg := storedjobs.Config{
-		Engine: h.engine, Driver: h.cfg.Jobs, IsNode: h.node != nil, Issuer: k.JWTIssuer, Timeout: k.StreamTimeout, SkipsSchedules: h.cfg.SkipSchedules,
+		Engine: engine, Driver: h.cfg.Jobs, IsNode: h.node != nil, Issuer: k.JWTIssuer, Timeout: k.StreamTimeout, SkipsSchedules: h.cfg.SkipSchedules,
 		Store: jobstore.Config{
 			URL: k.JobDatabase, Path: h.dirs.InData(jobstore.File), TTL: k.JobTTL, MaxJobs: int64(k.MaxJobs), MaxBytes: k.MaxJobBytes,
 			Log: h.logger.Named("jobs"), AllNodesAreCurrent: func() bool { return h.node == nil || h.registry.Overview().Level >= jobsFormatLevel },
@@ -51,7 +53,8 @@ func (h *Host) newStoredJobs() *storedjobs.Layer {
 	if k.CallIDs != "memory" {
 		cfg.IDsLast = k.ResultTTL
 	}
-	return storedjobs.New(cfg)
+	h.jobs = storedjobs.New(cfg, lookups)
+	return h.jobs
 }
 
 // misfits says which waiting jobs don't fit a pool's tools after a change, or why that isn't known; empty: all fit.
@@ -150,9 +153,9 @@ func (h *Host) leaveRunningJobs(ctx context.Context, overdue time.Time) {
 	}
 	ctx, cancel := context.WithDeadline(ctx, overdue)
 	defer cancel()
-	awaitFact(ctx, func() bool { return h.jobs.Running() == 0 || h.Heir() == 0 || h.engine.LeaveCalls() }) //nolint:contextcheck // The save hooks have a time of their own.
+	awaitFact(ctx, func() bool { return h.jobs.Running() == 0 || h.Heir() == 0 || h.engine.Handover().LeaveCalls() }) //nolint:contextcheck // The save hooks have a time of their own.
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		h.engine.LeaveOverdueCalls() //nolint:contextcheck // as above
+		h.engine.Handover().LeaveOverdueCalls() //nolint:contextcheck // as above
 	}
 }
 

@@ -31,7 +31,7 @@ func (h *Host) leaveLastCalls(ctx context.Context) {
 	if !h.keepsLastCalls() {
 		return
 	}
-	calls, err := h.engine.LastCalls(context.WithoutCancel(ctx))
+	calls, err := h.engine.Handover().LastCalls(context.WithoutCancel(ctx))
 	if err == nil && calls != nil {
 		now := h.registry.Overview()
 		content := append(lastCallsHeader(now.Generation, now.Term+1), calls...)
@@ -53,7 +53,7 @@ func (h *Host) takeLastCalls(ctx context.Context) {
 	if err == nil && h.keepsLastCalls() {
 		now := h.registry.Overview()
 		if calls, isForThisStart := bytes.CutPrefix(content, lastCallsHeader(now.Generation, now.Term)); isForThisStart {
-			err = h.engine.TakeLastCalls(ctx, calls)
+			err = h.engine.Handover().TakeLastCalls(ctx, calls)
 		}
 	}
 	if err != nil {

@@ -57,12 +57,10 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 		return err
 	}
 	h.activity.Bind(h.engine)
-	h.jobs = h.newStoredJobs()
 	h.openResults()
 	if h.inherited != nil {
-		h.engine.TakeDeparted(h.inherited.TakeSessions())
+		h.engine.Handover().TakeDeparted(h.inherited.TakeSessions())
 	}
-	h.engine.UseMemoryStore(h.memory.store)
 	h.attachPort()
 	h.openLeftJobs()
 	h.takeLastCalls(ctx)

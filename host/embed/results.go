@@ -15,7 +15,7 @@ func (h *Host) openResults() {
 	if h.dirs.Data() == "" {
 		return
 	}
-	kept, dir := h.engine.KeptResults(), h.dirs.InData(resultsFolder)
+	kept, dir := h.engine.Handover().KeptResults(), h.dirs.InData(resultsFolder)
 	if h.set.host.ResultsOnDisk {
 		h.journal = kept.OpenJournal(dir, h.set.host.ResultTTL, h.logger)
 	} else if err := keptresults.RemoveJournal(dir); err != nil {

@@ -226,6 +226,10 @@ func (h *Host) engineConfig(l driver.Launcher) host.Config {
 		DefaultCallTimeout: !choosesCallTimeout(h.set.loaded),
 		LacksMemory:        func() bool { return memory().IsShort() },
 	}
+	cfg.MemoryStore, cfg.StoredJobs = h.memory.store, h.newStoredJobs
+	if h.http.port != nil {
+		cfg.Carrier = h.http.port.Carrier
+	}
 	if h.hasPage() {
 		cfg.OnFailure = h.activity.Journal.AddFailure
 	}

@@ -47,10 +47,10 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 		h.upgrading.Store(false)
 		return 0, err
 	}
-	h.engine.FinishCallsOf(h.outdatedPools(next))
+	h.engine.Handover().FinishCallsOf(h.outdatedPools(next))
 	h.pauseNode(ctx, h.upgradeTime())
 	h.logger.Info("another process takes over", "pid", next.PID())
-	h.engine.Leave()
+	h.engine.Handover().Leave()
 	h.successor.Store(next)
 	if h.heirless.Load() { // StopHeir was called before the successor was stored.
 		h.StopHeir()
@@ -132,7 +132,7 @@ func (h *Host) StopHeir() {
 		return
 	}
 	if next := h.successor.Load(); next != nil && next.End() {
-		h.engine.Stay()
+		h.engine.Handover().Stay()
 	}
 }
 
@@ -151,12 +151,12 @@ func (h *Host) releaseSuccessor() error {
 	if h.cfg.OnHandOver != nil {
 		h.cfg.OnHandOver(h.Heir())
 	}
-	passed := upgrade.Engine{Jobs: h.engine.PassedJobs(), HostTools: h.http.hostTools}
+	passed := upgrade.Engine{Jobs: h.engine.Handover().PassedJobs(), HostTools: h.http.hostTools}
 	if sessions := h.http.mcpSessions.Load(); sessions != nil {
 		passed.MCP = (*sessions)()
 	}
 	port := h.http.port.Parcel(passed)
-	return h.successor.Load().Release(port, h.engine.Departed(), h.engine.KeptResults().Export)
+	return h.successor.Load().Release(port, h.engine.Handover().Departed(), h.engine.Handover().KeptResults().Export)
 }
 
 // upgradeTime is the time within which the successor has taken over.

@@ -119,12 +119,12 @@ func unreachable(node string, ran bool) error {
 }
 
 // reach returns the engine of another node, if this node can reach it.
-func (n *Node) reach(ctx context.Context, id string) (*Node, *host.Host, <-chan struct{}, error) {
+func (n *Node) reach(ctx context.Context, id string) (*Node, *host.Peer, <-chan struct{}, error) {
 	n.cluster.mu.Lock()
 	to := n.cluster.nodes[id]
-	var engine *host.Host
-	if to != nil {
-		engine = to.engine
+	var engine *host.Peer
+	if to != nil && to.engine != nil {
+		engine = to.engine.Peer()
 	}
 	n.cluster.mu.Unlock()
 	if engine == nil {
@@ -179,9 +179,9 @@ func (n *Node) closePeerSession(ctx context.Context, node string, id driver.Sess
 	there, end := detached(ctx)
 	defer end(nil)
 	if terminate {
-		return engine.TerminateForwarded(there, id)
+		return engine.TerminateSession(there, id)
 	}
-	return engine.CloseForwarded(there, id)
+	return engine.CloseSession(there, id)
 }
 
 // movePeerSession has another node hand a session over.
@@ -204,7 +204,7 @@ func (n *Node) serveTool(ctx context.Context, node string, inv driver.Invocation
 	there, end := detached(ctx)
 	defer end(nil)
 	there = host.WithCallers(host.WithAncestors(there, host.Ancestors(ctx)), host.Callers(ctx))
-	return engine.ServePeerTool(there, inv)
+	return engine.ServeTool(there, inv)
 }
 
 // handOver gives another node what was saved of a session.

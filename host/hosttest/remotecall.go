@@ -38,7 +38,7 @@ func (p Peers) CloseIdleSession(ctx context.Context, node string, id driver.Sess
 	}
 	there, end := detached(ctx)
 	defer end(nil)
-	return engine.CloseIdleForwarded(there, id, idle)
+	return engine.CloseIdleSession(there, id, idle)
 }
 
 // SessionUse implements driver.Peers.
@@ -72,7 +72,7 @@ func (p Peers) Open(ctx context.Context, node string, f driver.Forwarded) (drive
 	opened := make(chan error, 1)
 	p.node.cluster.calls.Go(func() {
 		defer close(opened)
-		call, err := engine.OpenForwarded(there, f)
+		call, err := engine.Open(there, f)
 		r.call = call
 		if !r.pass(there) && err == nil {
 			call.Close()
@@ -214,5 +214,5 @@ func (p Peers) CopySession(ctx context.Context, node string, from, to driver.Ses
 	}
 	there, end := detached(ctx)
 	defer end(nil)
-	return engine.CopyForwarded(there, from, to)
+	return engine.CopySession(there, from, to)
 }

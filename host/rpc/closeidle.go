@@ -26,7 +26,7 @@ func (s *PeerServer) CloseIdleSession(ctx context.Context, req *snakepitv1.PeerC
 	if err != nil {
 		return nil, err
 	}
-	hasEnded, err := engine.CloseIdleForwarded(ctx, driver.SessionID(req.GetSession()), idleOf(req.GetIdleUs()))
+	hasEnded, err := engine.CloseIdleSession(ctx, driver.SessionID(req.GetSession()), idleOf(req.GetIdleUs()))
 	if err != nil {
 		return nil, err
 	}

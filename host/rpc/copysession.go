@@ -66,7 +66,7 @@ func (s *PeerServer) CopySession(ctx context.Context, req *snakepitv1.PeerCopySe
 	}
 	ctx, cancel := beforeDeadline(ctx)
 	defer cancel()
-	if err := engine.CopyForwarded(ctx, driver.SessionID(req.GetSession()), driver.SessionID(req.GetTo())); err != nil {
+	if err := engine.CopySession(ctx, driver.SessionID(req.GetSession()), driver.SessionID(req.GetTo())); err != nil {
 		return nil, err
 	}
 	return &snakepitv1.PeerCopySessionResponse{}, nil

@@ -80,7 +80,7 @@ func (m Mover) room(ctx context.Context, c members.Cluster, n members.Node) (bal
 		return room, e
 	}
 	if n.ID == c.Self {
-		room.Pools = m.Engine.Room()
+		room.Pools = m.Engine.Peer().Room()
 		return room, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)

@@ -77,7 +77,7 @@ func (a *threeNodes) add(ctx context.Context, id string) {
 		a.Fatal(err)
 	}
 	n.engine = engine
-	n.OnOwner = engine.OwnerChanged
+	n.OnOwner = engine.Peer().OwnerChanged
 	server := rpc.NewPeerServer(nil)
 	server.Bind(engine)
 	n.conn = a.serve(server.Register)

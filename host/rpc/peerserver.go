@@ -26,7 +26,7 @@ type PeerServer struct {
 	snakepitv1.UnimplementedPeerServer
 
 	log     hclog.Logger
-	engine  atomic.Pointer[host.Host]
+	engine  atomic.Pointer[host.Peer]
 	readers sync.WaitGroup // goroutines that read streams beside the handlers
 }
 
@@ -46,14 +46,14 @@ func (s *PeerServer) Register(r grpc.ServiceRegistrar) {
 }
 
 // Bind sets the engine that answers from now on.
-func (s *PeerServer) Bind(engine *host.Host) { s.engine.Store(engine) }
+func (s *PeerServer) Bind(engine *host.Host) { s.engine.Store(engine.Peer()) }
 
 // Wait returns once the last goroutine has ended. The gRPC server must have stopped
 // before.
 func (s *PeerServer) Wait() { s.readers.Wait() }
 
 // boundEngine returns the engine, or an error before Bind.
-func (s *PeerServer) boundEngine() (*host.Host, error) {
+func (s *PeerServer) boundEngine() (*host.Peer, error) {
 	if e := s.engine.Load(); e != nil {
 		return e, nil
 	}
@@ -85,7 +85,7 @@ func (s *PeerServer) Open(ss peerStream) (err error) {
 	if first.GetCall().GetAnnouncesCancel() && !f.Input {
 		ctx = s.watchForwarder(ss)
 	}
-	call, err := engine.OpenForwarded(ctx, f)
+	call, err := engine.Open(ctx, f)
 	if err != nil {
 		return err
 	}
@@ -166,7 +166,7 @@ func (s *PeerServer) ServeTool(ss grpc.BidiStreamingServer[snakepitv1.PeerServeT
 	}
 	w := first.GetInvocation()
 	ctx := host.WithCallers(host.WithAncestors(ss.Context(), sessionIDs(w.GetAncestors())), callersFrom(w.GetCallers()))
-	result, err := engine.ServePeerTool(ctx, invocationFrom(w, payload))
+	result, err := engine.ServeTool(ctx, invocationFrom(w, payload))
 	if err != nil {
 		return err
 	}
@@ -182,9 +182,9 @@ func (s *PeerServer) CloseSession(ctx context.Context, req *snakepitv1.PeerClose
 	if err != nil {
 		return nil, err
 	}
-	end := engine.CloseForwarded
+	end := engine.CloseSession
 	if req.GetTerminate() {
-		end = engine.TerminateForwarded
+		end = engine.TerminateSession
 	}
 	if err := end(ctx, driver.SessionID(req.GetSession())); err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ func TestOtherNodeSaysHowItsSessionIsUsed(t *testing.T) {
 	}
 	peers := o.peers
 	use, err := peers.SessionUse(t.Context(), "n2", "s")
-	if want, _ := o.engine.SessionUse(t.Context(), "s"); err != nil || use.UsedAt.IsZero() || !use.ExpiresAt.Equal(want.ExpiresAt) {
+	if want, _ := o.engine.Peer().SessionUse(t.Context(), "s"); err != nil || use.UsedAt.IsZero() || !use.ExpiresAt.Equal(want.ExpiresAt) {
 		t.Errorf("%+v, %v; want %+v", use, err, want)
 	}
 	if _, err = peers.SessionUse(t.Context(), "n2", "t"); errdefs.ReasonOf(err) != errdefs.SessionNotFound {

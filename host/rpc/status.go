@@ -28,7 +28,7 @@ func (a *api) Status(ctx context.Context, _ *snakepitv1.StatusRequest) (*snakepi
 	resp := &snakepitv1.StatusResponse{
 		Node: st.Node, Pid: int32(os.Getpid()), Version: a.cfg.Version, State: string(st.State), //nolint:gosec // a pid is an int32
 		StartedAt: stamp(st.StartedAt), SessionCount: count(st.Sessions), DataDir: a.cfg.DataDir, Refused: counts(st.Refused),
-		CallIds: true, ChecksInput: true, ResumeWaitUs: errdefs.Microseconds(a.engine.ResumeWait()),
+		CallIds: true, ChecksInput: true, ResumeWaitUs: errdefs.Microseconds(a.engine.Handover().ResumeWait()),
 	}
 	if a.cfg.OtherNodes != nil {
 		resp.OtherNodes = a.cfg.OtherNodes()

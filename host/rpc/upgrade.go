@@ -37,7 +37,7 @@ func (a *api) leaveCalls(stop func()) {
 		if a.plainStreams.Load() != 0 {
 			continue
 		}
-		left := a.engine.LeaveCalls()
+		left := a.engine.Handover().LeaveCalls()
 		if left && !a.endsWithin(leaveWait) {
 			stop()
 			return
@@ -49,7 +49,7 @@ func (a *api) leaveCalls(stop func()) {
 // so in an upgrade the engine first leaves those calls to the next host.
 func (a *api) awaitOrLeaveCalls(ctx context.Context) {
 	a.calls.wait(ctx)
-	if a.calls.isZero() || !a.engine.LeaveOverdueCalls() { //nolint:contextcheck // the save hooks have a time of their own
+	if a.calls.isZero() || !a.engine.Handover().LeaveOverdueCalls() { //nolint:contextcheck // the save hooks have a time of their own
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWait)

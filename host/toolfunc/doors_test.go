@@ -75,7 +75,7 @@ func node(t *testing.T, cluster *hosttest.Cluster, id string, log *text, pools .
 	if err != nil {
 		t.Fatal(err)
 	}
-	member.OnOwner = engine.OwnerChanged
+	member.OnOwner = engine.Peer().OwnerChanged
 	member.Serve(engine)
 	runUntilCleanup(t, func(ctx context.Context) error { return engine.Run(ctx) })
 	if err := engine.Ready(t.Context()); err != nil {

@@ -52,8 +52,7 @@ func inBubble(t *testing.T, settings checkpoint.Settings, test func(r *rig)) {
 		}
 		r := &rig{T: t, records: registry.Memories(), launcher: &hosttest.Launcher{}}
 		r.session = &session{record: record, pool: p, turn: make(chan struct{}, 1)}
-		r.Keeper = durability.New(durability.Config{Sessions: r.session, Registry: registry, Lifetime: life, Log: log, Member: p.Member})
-		r.UseStore(&r.store)
+		r.Keeper = durability.New(durability.Config{Sessions: r.session, Registry: registry, Store: &r.store, Lifetime: life, Log: log, Member: p.Member})
 
 		var machine driver.MachineID
 		runtime := pool.NewRuntime(launcher{r.launcher}, nil, procrecords.New(registry, "n1", machine, log), 1)

@@ -26,6 +26,7 @@ type Config struct {
 	Registry registry.Registry
 	Lifetime *lifetime.Lifetime // owns the Keeper's goroutines
 	Log      hclog.Logger
+	Store    checkpoint.Store // nil: sessions have no memory
 
 	Member        func(driver.WorkerID) *pool.Member // finds a worker of this host; nil: there is none
 	LacksMemory   func() bool                        // reports whether the machine is short of memory; may be nil
@@ -50,7 +51,7 @@ type Keeper struct {
 	sharePerToken float64
 	byOwner       tokenshare.Tally
 
-	store    checkpoint.Store // nil if the host has no checkpoint store; set before Run
+	store    checkpoint.Store // nil if the host has no checkpoint store
 	memories sync.Map         // SessionID to *memory
 	woken    chan struct{}    // capacity 1; wake sends on it to make Run resume its checks
 	workers  sync.Map         // *pool.Member to *workerJobs
@@ -74,7 +75,7 @@ type Keeper struct {
 // New returns a Keeper. The Keeper refuses all requests for session memory until UseStore has given it a store.
 func New(cfg Config) *Keeper {
 	k := &Keeper{
-		sessions: cfg.Sessions, registry: cfg.Registry, records: cfg.Registry.Memories(), lifetime: cfg.Lifetime, log: cfg.Log,
+		sessions: cfg.Sessions, registry: cfg.Registry, records: cfg.Registry.Memories(), lifetime: cfg.Lifetime, log: cfg.Log, store: cfg.Store,
 		member: cfg.Member, lacksMemory: cfg.LacksMemory, closeHookWait: cfg.CloseHookWait, maxSessions: cfg.MaxSessions,
 		sharePerToken: cfg.SharePerToken, woken: make(chan struct{}, 1),
 	}
@@ -82,9 +83,6 @@ func New(cfg Config) *Keeper {
 	k.life, k.end = context.WithCancel(context.Background())
 	return k
 }
-
-// UseStore gives the Keeper its store. It's called before Run.
-func (k *Keeper) UseStore(s checkpoint.Store) { k.store = s }
 
 // HasStore reports whether sessions can have a memory on this host.
 func (k *Keeper) HasStore() bool { return k.store != nil }

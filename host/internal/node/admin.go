@@ -116,7 +116,7 @@ func (a admin) moveSessions(ctx context.Context, step func(rpc.LeaveStep)) (left
 func (a admin) moveWithRetry(ctx context.Context) (left int, err error) {
 	end := time.Now().Add(roomWait)
 	for {
-		_, left, err = a.n.engine.HandOver(ctx)
+		_, left, err = a.n.engine.Peer().HandOverAll(ctx)
 		if left == 0 || time.Now().After(end) {
 			return left, err
 		}

@@ -24,9 +24,9 @@ func (n *Node) ConfigureEngine(cfg *host.Config) {
 func (n *Node) Bind(ctx context.Context, engine *host.Host) error {
 	n.engine = engine
 	n.isBound.Store(true)
-	n.leaseFeed.bind(engine)
+	n.leaseFeed.bind(engine.Peer())
 	n.survivors = &takeover.Survivors{
-		Registry: n.registry(), Launcher: n.cfg.Launcher, Engine: engine, Machine: n.cfg.Machine, Quorum: n.Quorum, Log: n.cfg.Logger,
+		Registry: n.registry(), Launcher: n.cfg.Launcher, Engine: engine.Peer(), Machine: n.cfg.Machine, Quorum: n.Quorum, Log: n.cfg.Logger,
 	}
 	return n.survivors.EndHomeless(ctx)
 }

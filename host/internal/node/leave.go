@@ -22,7 +22,7 @@ func (n *Node) HandOverSessions(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.Knobs.ShutdownTimeout)
 	defer cancel()
 	n.registry().SetDraining(true)
-	moved, left, err := n.engine.HandOver(ctx)
+	moved, left, err := n.engine.Peer().HandOverAll(ctx)
 	switch {
 	case ctx.Err() != nil && left > 0:
 		n.cfg.Logger.Warn("shutdown_timeout is over before all sessions were handed over; the rest are saved, and move when this node has stopped", "moved", moved, "left", left)

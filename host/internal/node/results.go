@@ -19,7 +19,7 @@ const receiversEvery = 500 * time.Millisecond
 // HandOverResults gives the results of calls with ids to the first other node that takes them. The
 // engine has ended by then.
 func (n *Node) HandOverResults(ctx context.Context) {
-	count := n.engine.KeptResults().Len()
+	count := n.engine.Handover().KeptResults().Len()
 	if count == 0 {
 		return
 	}
@@ -42,7 +42,7 @@ func (n *Node) sendResults(ctx context.Context, to string) error {
 	if err != nil {
 		return err
 	}
-	return n.engine.KeptResults().Send(ctx, client)
+	return n.engine.Handover().KeptResults().Send(ctx, client)
 }
 
 func (n *Node) dialResults(ctx context.Context, node string) (snakepitv1.ResultsClient, error) {
@@ -88,6 +88,6 @@ func (n *Node) resultReceivers() []driver.Owner {
 func (n *Node) startCopying(ctx context.Context, copying *sync.WaitGroup, to string) context.CancelFunc {
 	ctx, stop := context.WithCancel(ctx)
 	dial := func(ctx context.Context) (snakepitv1.ResultsClient, error) { return n.dialResults(ctx, to) }
-	copying.Go(func() { n.engine.KeptResults().CopyTo(ctx, dial) })
+	copying.Go(func() { n.engine.Handover().KeptResults().CopyTo(ctx, dial) })
 	return stop
 }

@@ -24,6 +24,7 @@ type Config struct {
 	Node        string
 	Log         hclog.Logger
 	Registry    registry.Registry
+	MemoryStore checkpoint.Store    // nil: sessions have no memory
 	Owners      *Owners             // nil: there's only this node
 	Peers       driver.Peers        // set with Owners
 	Catalog     toolcatalog.Catalog // the tools of the other nodes
@@ -96,7 +97,7 @@ func NewLifecycle(cfg Config, life *lifetime.Lifetime) *Lifecycle {
 	}, cfg)
 	l.isServing = func() bool { return life.Phase() == lifetime.Serving }
 	l.Memory = durability.New(durability.Config{
-		Sessions: durableSessions{l}, Registry: l.registry, Lifetime: life, Log: l.log,
+		Sessions: durableSessions{l}, Registry: l.registry, Store: cfg.MemoryStore, Lifetime: life, Log: l.log,
 		Member:      func(id driver.WorkerID) *pool.Member { return l.pools.Member(id) },
 		LacksMemory: cfg.LacksMemory, CloseHookWait: CloseHookWait, MaxSessions: cfg.MaxSessions, SharePerToken: cfg.SharePerToken,
 	})

@@ -86,11 +86,10 @@ type Layer struct {
 	running sync.WaitGroup
 }
 
-// New makes the layer, and gives it to the engine.
-func New(cfg Config) *Layer {
-	l := &Layer{cfg: cfg, concealed: conceal.NewLog(cfg.Store.Log), started: time.Now()}
+// New makes the layer, for host.Config.StoredJobs.
+func New(cfg Config, lookups jobs.Lookups) *Layer {
+	l := &Layer{cfg: cfg, lookups: lookups, concealed: conceal.NewLog(cfg.Store.Log), started: time.Now()}
 	l.ctx, l.end = context.WithCancel(context.Background())
-	l.lookups = cfg.Engine.UseStoredJobs(l)
 	l.pauses.crashes, l.pauses.missing = map[toolOfPool]streak{}, map[toolOfPool]absence{}
 	l.shares.read = l.lookups.Shares
 	l.hasUnusedFile = l.hasFile() && (cfg.Store.URL != "" || l.refuseWithoutStore() != nil)
