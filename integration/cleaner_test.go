@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"golang.org/x/sys/unix"
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 // cleanedHost is a host whose sockets and whose workers' temporary files are all in one folder.
@@ -143,7 +143,7 @@ func TestFoldersInUseAreLockedAgainstCleaners(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer f.Close()
-			return errors.Is(unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK)
+			return files.IsLockHeld(files.TryLock(f))
 		})
 	}
 }

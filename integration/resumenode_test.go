@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -53,7 +54,7 @@ func (n *nodeLoss) holdRunFolderUntilMoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = lock.Close() }()
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+	if err := files.AwaitLock(lock); err != nil {
 		t.Fatal(err)
 	}
 	neighbour := dialed(t, n.all[1].Address)

@@ -3,10 +3,9 @@
 package boltfile
 
 import (
-	"errors"
 	"os"
 
-	"golang.org/x/sys/unix"
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 // inheritable is true because a lock that is taken here is the lock that bbolt takes on the same descriptor.
@@ -14,17 +13,17 @@ import (
 const inheritable = true
 
 func tryLock(f *os.File, mode lockMode) (bool, error) {
-	how := unix.LOCK_SH
+	try := files.TryLockShared
 	if mode == exclusive {
-		how = unix.LOCK_EX
+		try = files.TryLock
 	}
-	err := unix.Flock(int(f.Fd()), how|unix.LOCK_NB)
-	if errors.Is(err, unix.EWOULDBLOCK) {
+	err := try(f)
+	if files.IsLockHeld(err) {
 		return false, nil
 	}
 	return err == nil, os.NewSyscallError("flock", err)
 }
 
 func unlock(f *os.File) {
-	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // It fails only for a closed file.
+	_ = files.Unlock(f) // It fails only for a closed file.
 }

@@ -8,7 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"syscall"
+
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 // held has an open file for each environment's folder that Hold was given.
@@ -24,7 +25,7 @@ func Hold(dir string) bool {
 		return !errors.Is(err, fs.ErrNotExist)
 	}
 	// Prune has the exclusive lock only while it removes the file.
-	if err := syscall.Flock(int(pins.Fd()), syscall.LOCK_SH|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) || isGone(path) {
+	if err := files.TryLockShared(pins); files.IsLockHeld(err) || isGone(path) {
 		_ = pins.Close() // it was only read
 		return false
 	}

@@ -4,7 +4,8 @@ package workerdir
 
 import (
 	"os"
-	"syscall"
+
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 // Hold keeps systemd-tmpfiles from cleaning a folder by age, with the shared lock that tmpfiles.d(5)
@@ -14,6 +15,6 @@ func Hold(dir string) (release func()) {
 	if err != nil {
 		return func() {}
 	}
-	_ = syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB) // Refresh protects the folder too
-	return func() { _ = f.Close() }                                 // nothing was written
+	_ = files.TryLockShared(f)      // Refresh protects the folder too
+	return func() { _ = f.Close() } // nothing was written
 }

@@ -13,6 +13,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/snakepit-go/snakepit/internal/files"
 )
 
 // LockFile is the file in a pair's folder whose lock is held while the guard or the shim
@@ -91,7 +93,7 @@ func (p *parts) open(dir, socket string) error {
 	if err != nil {
 		return err
 	}
-	return unix.Flock(int(p.lock.Fd()), unix.LOCK_SH)
+	return files.AwaitLockShared(p.lock)
 }
 
 // guard is the command that starts the guard.
@@ -172,9 +174,9 @@ func InUse(dir string) bool {
 		return false
 	}
 	defer func() { _ = f.Close() }() // only looked at
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := files.TryLock(f); err != nil {
 		return true
 	}
-	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN)
+	_ = files.Unlock(f)
 	return false
 }

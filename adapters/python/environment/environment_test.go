@@ -15,12 +15,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/adapters/python/environment"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/python"
 )
@@ -214,7 +214,7 @@ func TestFoundEnvironmentIsHeldAgainstPruning(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = pins.Close() }()
-	if err := syscall.Flock(int(pins.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); !errors.Is(err, syscall.EWOULDBLOCK) {
+	if err := files.TryLock(pins); !files.IsLockHeld(err) {
 		t.Errorf("locking it gives %v", err)
 	}
 }
