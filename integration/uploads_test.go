@@ -106,7 +106,7 @@ func TestQueriesFormsAndRawBodiesBecomeArguments(t *testing.T) {
 		{post + "size a", "Content-Type: multipart/form-data; boundary=a; boundary=b", "400"},
 		{post + "upper a\x81\n", "Content-Type: text/plain; charset=shift_jis", "400…line 1"},
 		{post + "upper " + strings.Repeat("\x82\xa0", 9000), "Content-Type: text/plain; charset=shift_jis", "200…\"" + strings.Repeat("あ", 9000) + `"`},
-		{post + "upper \xff\xfe\x00\x00a\x00\x00\x00", "Content-Type: text/plain", `200…["A"]`},
+		{post + "upper \xff\xfe\x00\x00a\x00\x00\x00", "Content-Type: text/plain", "400…line 1"},
 		{post + "upper \xff\xfea\x00b", "Content-Type: text/plain", "400"},
 		{post + "upper a\xff", "Content-Type: text/plain; charset=us-ascii", "400"},
 		{post + "shout " + formOf(`file; filename="a%22b"`, "a", "times", ""), asForm + "|Accept: application/json", `200…"a\"b"…"QQ=="`},

@@ -13,7 +13,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/internal/files"
-	"github.com/snakepit-go/snakepit/internal/lineends"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -161,8 +160,8 @@ func readFile(path string) ([]byte, error) {
 	if err != nil {
 		return nil, errdefs.Wrap(errdefs.InvalidConfig, err, "a file of certificates")
 	}
-	if text, err := userfile.Document(content); err == nil {
-		return lineends.Normalize(text), nil
+	if text, err := userfile.Text(content); err == nil {
+		return text, nil
 	}
 	return content, nil // it's no text, and so no PEM: the caller says what it has to be
 }

@@ -133,7 +133,7 @@ func List(dir string) (all []Token, err error) {
 func read(path string) (t Token, err error) {
 	text, err := os.ReadFile(path)
 	if err == nil {
-		text, err = userfile.Document(text)
+		text, err = userfile.Text(text)
 	}
 	if err != nil {
 		return t, err

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -78,11 +77,6 @@ func (r *reader) fault(at Origin, key, format string, args ...any) {
 		return
 	}
 	text := fmt.Sprintf(format, args...)
-	if at.Kind == FromFile && at.Line > 0 {
-		if why := cmp.Or(r.strange(at.Line), r.typo(at.Line)); why != "" {
-			text += " (" + why + ")"
-		}
-	}
 	r.faults = append(r.faults, Fault{at, safetext.HideCredentials(key), safetext.HideCredentials(text)})
 }
 

@@ -99,7 +99,6 @@ type reader struct {
 	env    func(string) (string, bool)
 	faults Faults
 	odd    []Warning
-	text   []byte // the file in UTF-8
 
 	entries []entry       // from the weakest to the strongest
 	flagged map[place]any // the maps in entries that flags have set; later flags add to these maps

@@ -115,7 +115,7 @@ func intro() string {
 		"A host refuses a configuration that has this mask. So if you reuse that output, write the secret itself, or `${NAME}` to take it\n" +
 		"from a variable.\n" +
 		"\n" +
-		"A file must be in UTF-8, or in UTF-16 as Windows writes it. A line ends with LF, CR LF or CR.\n" +
+		"A file must be in UTF-8, or in UTF-16 with a byte-order mark, as Windows writes it. A line ends with LF, CR LF or CR.\n" +
 		"\n" +
 		"## Pools\n" +
 		"\n" +

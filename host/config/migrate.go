@@ -27,7 +27,7 @@ const MaxScript = exs.MaxScript
 // appName is the application whose knobs are read.
 const appName = "snakepit"
 
-// Migrate translates the knobs of an Elixir configuration script, FILE.exs.
+// Migrate translates the knobs of an Elixir configuration script, FILE.exs. The script is UTF-8, and its lines end with LF or CR LF.
 func Migrate(file string, script []byte) Migration {
 	read := exs.Read(script, appName)
 	m := &migrator{table: newTable()}

@@ -69,7 +69,7 @@ func (t *table) unknown(name string, others ...string) string {
 	if k, key, ok := t.element(name); ok {
 		return fmt.Sprintf("%s is a map, and set as a whole here: %s: {%s: …}, or as text a JSON object", k.Name, k.Name, clip(key))
 	}
-	if bare := withoutPrefix(canonical(name)); bare != canonical(name) && t.isName(bare) {
+	if bare, isVariable := strings.CutPrefix(canonical(name), strings.ToLower(envPrefix)); isVariable && t.isName(bare) {
 		return "no knob is called " + clip(name) + ": in a file it's " + bare
 	}
 	name = strings.TrimSpace(name)
@@ -121,3 +121,9 @@ func (t *table) defaults() Settings {
 
 // Defaults returns the default of every knob.
 func Defaults() Settings { return newTable().defaults() }
+
+// isName reports whether a word may stand at the top of a file.
+func (t *table) isName(word string) bool {
+	_, isKnob := t.named[word]
+	return isKnob || word == poolsKey || t.isGroup(word)
+}

@@ -3,13 +3,13 @@ package config
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/snakepit-go/snakepit/host/userfile"
-	"github.com/snakepit-go/snakepit/internal/lineends"
 )
 
 // MaxFile is how large a configuration may be, in bytes.
@@ -58,12 +58,12 @@ func (r *reader) document() *yaml.Node {
 		r.fault(whole, "", "it's larger than %d KiB", MaxFile>>10)
 		return nil
 	}
-	text, err := userfile.Document(r.src.YAML)
-	if err != nil {
-		r.undecodable(whole, err)
+	text, err := userfile.Text(r.src.YAML)
+	if e, ok := errors.AsType[*userfile.EncodingError](err); ok {
+		whole.Line = e.Line
+		r.fault(whole, "", "%s", userfile.NotText)
 		return nil
 	}
-	r.text = lineends.Normalize(text)
 	dec := yaml.NewDecoder(bytes.NewReader(text))
 	var doc, more yaml.Node
 	if err := dec.Decode(&doc); err != nil {
@@ -90,6 +90,16 @@ func (r *reader) document() *yaml.Node {
 		return nil
 	}
 	return top
+}
+
+// syntax notes an error of the YAML parser as a fault. The parser names no line for an error in the first line.
+func (r *reader) syntax(whole Origin, err error) {
+	text := strings.TrimPrefix(err.Error(), "yaml: ")
+	whole.Line = 1
+	if _, err := fmt.Sscanf(text, "line %d:", &whole.Line); err == nil {
+		_, text, _ = strings.Cut(text, ": ")
+	}
+	r.fault(whole, "", "not YAML: %s", text)
 }
 
 func (r *reader) at(n *yaml.Node) Origin {

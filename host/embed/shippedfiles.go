@@ -16,8 +16,8 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/python/venv"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/internal/bundle"
-	"github.com/snakepit-go/snakepit/internal/lineends"
 	"github.com/snakepit-go/snakepit/internal/pack"
 	"github.com/snakepit-go/snakepit/internal/uvproject"
 )
@@ -74,7 +74,10 @@ func environmentInCopy(p config.Pool, root string) environment.Spec {
 func pythonOfUV(ctx context.Context, uv string, spec environment.Spec, env ...string) (string, error) {
 	wanted := ">=3.11"
 	text, _ := os.ReadFile(cmp.Or(spec.Script, filepath.Join(cmp.Or(spec.Project, spec.Dir), "pyproject.toml"))) // the builder reports it
-	if found := requiresPython.FindSubmatch(lineends.Normalize(text)); found != nil {
+	if decoded, err := userfile.Text(text); err == nil {                                                         // A script may declare another encoding.
+		text = decoded
+	}
+	if found := requiresPython.FindSubmatch(text); found != nil {
 		wanted += "," + string(found[1])
 	}
 	const show = "import sys;print(sys._base_executable)"

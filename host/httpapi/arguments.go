@@ -154,7 +154,7 @@ func jsonText(r *http.Request, body []byte) ([]byte, error) {
 		e.Hint = "with curl, use --json instead of -d"
 		return nil, e
 	}
-	text, err := userfile.Document(body)
+	text, err := userfile.Verbatim(body)
 	if err != nil {
 		return nil, web.Refusal(http.StatusBadRequest, "the body: %v", err)
 	}

@@ -2,102 +2,81 @@ package userfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
-	"unicode/utf16"
+	"strings"
 	"unicode/utf8"
 
-	"github.com/snakepit-go/snakepit/internal/lineends"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// EncodingError says where a text stops being valid.
-type EncodingError struct {
-	Line, Column int // from 1; the column counts characters
-	Text         string
-}
+// EncodingError says in which line, from 1, a file stops being text.
+type EncodingError struct{ Line int }
 
-// Error says what is wrong, where, and what to do.
-func (e *EncodingError) Error() string {
-	return fmt.Sprintf("line %d, column %d: %s", e.Line, e.Column, e.Text)
-}
+// NotText says what is wrong in the line of an [EncodingError], and what to do.
+const NotText = "the text isn't UTF-8, or UTF-16 with a byte-order mark; save it as UTF-8"
 
-const (
-	markUTF8 = "\xef\xbb\xbf"
-	markLE   = "\xff\xfe"
-	markBE   = "\xfe\xff"
-)
+// Error names the line.
+func (e *EncodingError) Error() string { return fmt.Sprintf("line %d: %s", e.Line, NotText) }
 
-// Text is the content of a text file in UTF-8, without a byte-order mark. A mark says
-// that the file is UTF-16, and a file without a mark is UTF-8. Content that is neither gives an
-// *[EncodingError].
+// Text reads a user's text file. The result is UTF-8 without a byte-order mark, and its lines end with LF.
+// Content that is no text gives an *[EncodingError].
 func Text(content []byte) ([]byte, error) {
-	switch {
-	case bytes.HasPrefix(content, []byte(markUTF8)):
-		content = content[len(markUTF8):]
-	case bytes.HasPrefix(content, []byte(markLE)):
-		return fromUTF16(content[len(markLE):], binary.LittleEndian)
-	case bytes.HasPrefix(content, []byte(markBE)):
-		return fromUTF16(content[len(markBE):], binary.BigEndian)
+	text, err := Verbatim(content)
+	if err != nil {
+		return nil, err
 	}
-	if utf8.Valid(content) {
-		return content, nil
+	if at := bytes.IndexByte(text, 0); at >= 0 { // UTF-16 without its mark can be valid UTF-8.
+		return nil, errorAfter(text[:at])
 	}
-	return nil, notUTF8(content)
+	return withLF(text), nil
 }
 
-// Document is Text for JSON and YAML. These begin with an ASCII character, which gives
-// UTF-16 away even where it has no mark.
-func Document(content []byte) ([]byte, error) {
-	if len(content) >= 2 {
-		switch {
-		case content[0] != 0 && content[1] == 0:
-			return fromUTF16(content, binary.LittleEndian)
-		case content[0] == 0 && content[1] != 0:
-			return fromUTF16(content, binary.BigEndian)
-		}
-	}
-	return Text(content)
-}
-
-// fromUTF16 decodes UTF-16. A half of a surrogate pair, or of a character, is an error.
-func fromUTF16(content []byte, order binary.ByteOrder) ([]byte, error) {
-	text := make([]byte, 0, len(content)/2+len(content)/8)
-	for len(content) >= 2 {
-		r, size := rune(order.Uint16(content)), 2
-		if utf16.IsSurrogate(r) {
-			r, size = utf8.RuneError, 0
-			if len(content) >= 4 {
-				r, size = utf16.DecodeRune(rune(order.Uint16(content)), rune(order.Uint16(content[2:]))), 4
-			}
-			if r == utf8.RuneError {
-				return nil, at(text, "half a character of UTF-16; save the file again, as UTF-8")
-			}
-		}
-		text = utf8.AppendRune(text, r)
-		content = content[size:]
-	}
-	if len(content) > 0 {
-		return nil, at(text, "the file ends within a character of UTF-16; save it again, as UTF-8")
+// Verbatim is [Text] for a tool's data and for secrets, which keep their line ends and zero bytes.
+func Verbatim(content []byte) ([]byte, error) {
+	text, _, err := transform.Bytes(Decoder(content, nil), content)
+	if err != nil || !utf8.Valid(text) {
+		return nil, errorAfter(text[:max(0, bytes.IndexRune(text, utf8.RuneError))])
 	}
 	return text, nil
 }
 
-// notUTF8 names the first byte that can't be UTF-8.
-func notUTF8(content []byte) error {
-	i := 0
-	for i < len(content) {
-		r, size := utf8.DecodeRune(content[i:])
-		if r == utf8.RuneError && size == 1 {
-			break
-		}
-		i += size
+// Decoder turns a text into UTF-8, by its byte-order mark or else by charset, where nil is UTF-8.
+// head has at least the text's first byte. What is damaged comes out as invalid UTF-8.
+func Decoder(head []byte, charset encoding.Encoding) transform.Transformer {
+	var decoder transform.Transformer = transform.Nop
+	isUTF8 := charset == nil || charset == unicode.UTF8
+	if !isUTF8 {
+		decoder = charset.NewDecoder()
 	}
-	return at(content[:i], fmt.Sprintf("the byte 0x%02X isn't UTF-8; the file may be in Windows-1252 or another older encoding: save it as UTF-8", content[i]))
+	// BOMOverride waits for three bytes, and the first line of a live stream can be shorter.
+	if len(head) > 0 && head[0] >= 0xEF {
+		decoder = unicode.BOMOverride(decoder)
+		isUTF8 = isUTF8 && head[0] < 0xFE
+	}
+	if isUTF8 {
+		return decoder
+	}
+	return transform.Chain(decoder, keepDamage{})
 }
 
-// at is an error after the text that could be read.
-func at(before []byte, what string) error {
-	before = lineends.Normalize(before)
-	last := before[bytes.LastIndexByte(before, '\n')+1:]
-	return &EncodingError{Line: 1 + bytes.Count(before, []byte{'\n'}), Column: 1 + utf8.RuneCount(last), Text: what}
+// keepDamage makes each character that a decoder has replaced invalid again. It does the same to
+// zeros, which UTF-32 has when it's read as UTF-16.
+type keepDamage struct{ transform.NopResetter }
+
+func (keepDamage) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
+	if len(dst) < len(src) { // a character mustn't be split
+		return 0, 0, transform.ErrShortDst
+	}
+	src = bytes.ReplaceAll(src, []byte("\uFFFD"), []byte("\xff\xff\xff"))
+	return transform.Nop.Transform(dst, bytes.ReplaceAll(src, []byte{0}, []byte{0xff}), atEOF)
+}
+
+func withLF(text []byte) []byte {
+	return []byte(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)))
+}
+
+func errorAfter(read []byte) error {
+	return &EncodingError{Line: 1 + bytes.Count(withLF(read), []byte("\n"))}
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/internal/edge"
-	"github.com/snakepit-go/snakepit/internal/lineends"
+	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -109,6 +109,9 @@ func (c Config) keyPair() (tls.Certificate, error) {
 }
 
 func readPEM(path string) ([]byte, error) {
-	text, err := os.ReadFile(path)
-	return lineends.Normalize(text), err
+	content, err := os.ReadFile(path)
+	if text, notText := userfile.Text(content); notText == nil { // PEM allows any bytes around its blocks.
+		content = text
+	}
+	return content, err
 }

@@ -42,7 +42,7 @@ func readSecret(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if text, err := userfile.Text(secret); err == nil {
+	if text, err := userfile.Verbatim(secret); err == nil {
 		secret = bytes.Join(bytes.Fields(text), nil)
 	}
 	if len(secret) < minSecret {

@@ -110,7 +110,11 @@ def lines_of(
 ) -> Iterator[tuple[str, Path]]:
     """Gives the lines of a file of requirements and of those that it includes, with their files."""
     seen.add(path.resolve())
-    without_comments = re.sub(r"(?m)(^|[ \t]+)(#.*)?$", "", read(path))
+    text = read(path)
+    if "\0" in text:
+        msg = f"{path} isn't UTF-8, or UTF-16 with a byte-order mark; save it as UTF-8"
+        raise ValueError(msg)
+    without_comments = re.sub(r"(?m)(^|[ \t]+)(#.*)?$", "", text)
     for line in without_comments.split("\n"):
         if not line:
             continue

@@ -7,7 +7,6 @@ a mirror: a tree of links to the user's files, with copies of the files that uv 
 import contextlib
 import json
 import os
-import re
 import tempfile
 from dataclasses import replace
 from pathlib import Path
@@ -15,7 +14,7 @@ from urllib.parse import unquote, urlsplit
 
 from . import indexes, programs, uvlock
 from .documents import Document, members_of
-from .formats import name_of, table_if_any, uv_table
+from .formats import name_of, table_if_any, text_of, uv_table
 from .installers import Installer, options_in
 from .public import is_public
 from .request import SDK, InstallError
@@ -115,8 +114,7 @@ def mirror(d: Document, siblings: list[Path], root: Path) -> Path:
                 if entry not in copied and entry not in folders and entry.name != ".venv":
                     (twin / entry.name).symlink_to(entry)
     for file in filter(Path.exists, copied):
-        content = re.sub(rb"\r(?!\n)", b"\n", file.read_bytes())  # TOML has no lone CR
-        twin_of(file, root).write_bytes(content)
+        twin_of(file, root).write_text(text_of(file), "utf-8")
     return twin_of(d.path, root)
 
 

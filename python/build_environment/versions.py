@@ -1,4 +1,9 @@
-"""Compares versions and evaluates markers, for the checks that run without an installer."""
+"""Compares versions and evaluates markers, for the checks that run without an installer.
+
+The library `packaging` can't be used here. These checks run at each start of a host, in the base
+Python and offline. Debian's Python has no pip and no ensurepip to borrow it from, and uv builds
+environments there. A test compares this module with `packaging`.
+"""
 
 import ast
 import operator

@@ -16,6 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from packaging.specifiers import Specifier
 from packaging.version import Version
 
 from build_environment import (
@@ -436,6 +437,21 @@ def test_the_fallback_names_missing_packages_and_unmet_versions(ask, write, monk
 def test_a_version_is_compared_by_its_numbers(sign, met, unmet):
     assert versions.meets("2.4.6+cpu", sign, met)
     assert not versions.meets("2.4.6+cpu", sign, unmet)
+
+
+@pytest.mark.parametrize("sign", ["<", "<=", ">", ">=", "==", "!=", "~="])
+def test_final_versions_compare_as_in_packaging(sign):
+    finals = ["0.9", "1.0", "1.0.0", "1.0.1", "1.9", "1.10", "1.10.2.1", "2020.06.20"]
+    wildcards = ["1.*", "1.0.*", "1.10.2.*"] if sign in {"==", "!="} else []
+    for have in finals:
+        for wanted in finals + wildcards:
+            assert versions.fits(have, f"a{sign}{wanted}") == (have in Specifier(sign + wanted))
+
+
+@pytest.mark.parametrize("encoding", ["utf-32", "utf-32-be", "utf-16-le", "utf-16-be"])
+def test_requirements_in_an_encoding_without_a_known_mark_are_refused(ask, write, encoding):
+    with pytest.raises(ValueError, match="save it as UTF-8"):
+        ask(requirements=write("requirements.txt", "a\n", encoding))
 
 
 @pytest.mark.parametrize(

@@ -146,7 +146,7 @@ func (a Argument) content(allowed kinds, in *Inputs) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	text, err := userfile.Text(data)
+	text, err := userfile.Verbatim(data)
 	if err != nil {
 		return "", output.Usagef("argument %s: %s: %w", a.name, inputName(a.text), err)
 	}

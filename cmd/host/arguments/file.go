@@ -36,7 +36,7 @@ func (a Argument) namedFile(s Schema, in *Inputs) (any, error) {
 
 // spelledFile reads the JSON of a snakepit.File, or a null that the schema allows.
 func spelledFile(data []byte, s Schema) (v any, ok bool) {
-	text, err := userfile.Document(data)
+	text, err := userfile.Verbatim(data)
 	text = bytes.TrimSpace(text)
 	if err != nil || (len(text) > len("null") && !bytes.Contains(text, []byte(fileKey))) { // Large data isn't parsed in vain.
 		return nil, false

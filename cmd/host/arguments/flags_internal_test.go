@@ -98,10 +98,10 @@ func TestAnObjectHoldsAllArguments(t *testing.T) {
 		}
 	}
 	for want, words := range map[string][]string{
-		"double quotes":    {"{a:", "1}"},
-		"ends too soon":    {`{"a": 1`},
-		"two JSON objects": {"{}", "{}"},
-		"after character":  {`{"a": "x=1"`},
+		"invalid character": {"{a:", "1}"},
+		"unexpected end":    {`{"a": 1`},
+		"two JSON objects":  {"{}", "{}"},
+		"column 11":         {`{"a": "x=1"`},
 	} {
 		if _, _, err := Object(words); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", words, err, want)

@@ -52,14 +52,13 @@ func (in *Inputs) readStdin() ([]byte, error) {
 	return ReadBounded(in.stdin, "stdin")
 }
 
-// ReadText is Read for JSON, and for other languages whose texts begin with an ASCII
-// character. It gives UTF-8 without a byte-order mark, whatever encoding the file has.
+// ReadText is Read for JSON and other source text, which it decodes with [userfile.Text].
 func (in *Inputs) ReadText(name string) ([]byte, error) {
 	data, err := in.Read(name)
 	if err != nil {
 		return nil, err
 	}
-	text, err := userfile.Document(data)
+	text, err := userfile.Text(data)
 	if err != nil {
 		return nil, output.Usagef("%s: %w", inputName(name), err)
 	}

@@ -16,11 +16,7 @@ import (
 // brought into their standard form. A text that could mean two things is an error.
 func (a Argument) spelled(text string, s Schema, allowed kinds) (any, error) {
 	if allowed&kindString != 0 {
-		v, err := spelledTime(text, s.format(newWalk()))
-		if err != nil {
-			return nil, output.Usagef("argument %s: %w", a.name, err)
-		}
-		return v, nil
+		return spelledTime(text, s.format(newWalk())), nil
 	}
 	plain := strings.TrimSpace(text)
 	if plain == "" && allowed != 0 {

@@ -1,70 +1,53 @@
 package arguments
 
 import (
-	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
-	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host/config"
 )
 
-// Spellings of dates and times.
-var (
-	yearFirst      = regexp.MustCompile(`^(\d{4})([-/.])(\d{1,2})([-/.])(\d{1,2})$`)
-	yearLast       = regexp.MustCompile(`^\d{1,2}[-/.]\d{1,2}[-/.](\d{2}|\d{4})$`)
-	withoutSeconds = regexp.MustCompile(`^(\d{2}:\d{2}) ?(Z|[+-]\d{2}:\d{2})?$`)
-)
+var withoutSeconds = regexp.MustCompile(`^(\d{2}:\d{2}) ?(Z|[+-]\d{2}:\d{2})?$`)
 
 // spelledTime brings a date, a time or a duration into the form of its JSON Schema
 // format (RFC 3339, ISO 8601). Texts of other formats stay as they are. So does a text that
 // doesn't fit its format, which the worker refuses.
-func spelledTime(text, format string) (string, error) {
+func spelledTime(text, format string) string {
 	plain := strings.TrimSpace(text)
 	switch format {
 	case "date":
 		return spelledDate(plain)
 	case "time":
-		return withSeconds(plain), nil
+		return withSeconds(plain)
 	case "date-time":
 		day, clock, found := strings.Cut(strings.Replace(plain, "T", " ", 1), " ")
 		if !found {
-			return text, nil
+			return text
 		}
-		day, err := spelledDate(day)
-		return day + "T" + withSeconds(strings.TrimSpace(clock)), err
+		return spelledDate(day) + "T" + withSeconds(strings.TrimSpace(clock))
 	case "duration":
 		d, err := config.ParseDuration(plain)
 		if err != nil {
-			return text, nil //nolint:nilerr // it's PT5S, or the worker refuses it
+			return text // it's PT5S, or the worker refuses it
 		}
 		sign := ""
 		if d < 0 {
 			sign = "-"
 		}
-		return sign + "PT" + strings.TrimPrefix(strconv.FormatFloat(d.Seconds(), 'f', -1, 64), "-") + "S", nil
+		return sign + "PT" + strings.TrimPrefix(strconv.FormatFloat(d.Seconds(), 'f', -1, 64), "-") + "S"
 	}
-	return text, nil
+	return text
 }
 
-// spelledDate reads 2024-2-9 and 2024/02/09. A date that begins with its day or its month
-// is an error, because nobody can tell which.
-func spelledDate(text string) (string, error) {
-	if m := yearFirst.FindStringSubmatch(text); m != nil && m[2] == m[4] {
-		return m[1] + "-" + twoDigits(m[3]) + "-" + twoDigits(m[5]), nil
+// spelledDate reads 2024-2-9 and 2024/02/09. Any other text stays as it is.
+func spelledDate(text string) string {
+	day, err := time.Parse("2006-1-2", strings.NewReplacer("/", "-", ".", "-").Replace(text))
+	if err != nil {
+		return text
 	}
-	if yearLast.MatchString(text) {
-		return "", fmt.Errorf("%s may begin with its day or its month; write the year first, like 2024-02-29", output.Clip(text))
-	}
-	return text, nil
-}
-
-func twoDigits(n string) string {
-	if len(n) == 1 {
-		return "0" + n
-	}
-	return n
+	return day.Format(time.DateOnly)
 }
 
 // withSeconds completes 12:30, whose zone may follow.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/internal/joining"
-	"github.com/snakepit-go/snakepit/internal/lineends"
 )
 
 const (
@@ -83,7 +83,10 @@ func readCertificate(file string) (*x509.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	for block, rest := pem.Decode(lineends.Normalize(text)); block != nil; block, rest = pem.Decode(rest) {
+	if decoded, err := userfile.Text(text); err == nil { // PEM allows any bytes around its blocks.
+		text = decoded
+	}
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type == "CERTIFICATE" {
 			return x509.ParseCertificate(block.Bytes)
 		}

@@ -130,14 +130,6 @@ import_config "#{config_env()}.exs"
 	}
 }
 
-func TestLoneCREndsAComment(t *testing.T) {
-	t.Parallel()
-	s := exs.Read([]byte("# the pool\rconfig :snakepit, pool_size: 2\r"), "snakepit")
-	if len(s.Settings) != 1 || len(s.Problems) > 0 {
-		t.Errorf("got %+v", s)
-	}
-}
-
 func TestBrokenScriptsAreReported(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{

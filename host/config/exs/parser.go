@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/snakepit-go/snakepit/internal/lineends"
 )
 
 const (
@@ -24,7 +22,6 @@ func Read(src []byte, app string) Script {
 		p.problem(1, "the script is larger than %d KiB", MaxScript>>10)
 		return p.script
 	}
-	src = lineends.Normalize(src)
 	p.lines = strings.Split(string(src), "\n")
 	tokens, err := scan(string(src))
 	p.tokens = tokens

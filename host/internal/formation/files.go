@@ -16,7 +16,6 @@ import (
 	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/internal/files"
-	"github.com/snakepit-go/snakepit/internal/lineends"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -165,8 +164,8 @@ func certifiedAddresses(dir string) (all []netip.Addr) {
 }
 
 func firstCertificate(content []byte) []byte {
-	text, _ := userfile.Document(content) // what is no text has no certificate
-	if block, _ := pem.Decode(lineends.Normalize(text)); block != nil {
+	text, _ := userfile.Text(content) // what is no text has no certificate
+	if block, _ := pem.Decode(text); block != nil {
 		return block.Bytes
 	}
 	return nil

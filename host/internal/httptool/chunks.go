@@ -14,10 +14,9 @@ import (
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/htmlindex"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
 	"golang.org/x/text/transform"
 
+	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/host/web"
 	"github.com/snakepit-go/snakepit/internal/tooltypes"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -60,53 +59,17 @@ func chunksOf(t *tooltypes.Type, from source) (Chunks, error) {
 
 // decoded returns the source in UTF-8, by its byte order mark or its charset.
 func (s source) decoded() (io.Reader, error) {
-	in := bufio.NewReader(s)
-	named := markedEncoding(in)
-	if named == nil && !slices.Contains([]string{"", "utf-8", "utf8", "ascii", "us-ascii"}, strings.ToLower(s.charset)) {
+	var named encoding.Encoding
+	if !slices.Contains([]string{"", "utf-8", "utf8", "ascii", "us-ascii"}, strings.ToLower(s.charset)) {
 		var err error
 		named, err = htmlindex.Get(s.charset)
 		if err != nil {
 			return nil, web.Refusal(http.StatusUnsupportedMediaType, "the charset %.40q isn't known", s.charset)
 		}
 	}
-	if named == nil || named == unicode.UTF8 { // its decoder would replace damaged bytes
-		return in, nil
-	}
-	return transform.NewReader(in, transform.Chain(named.NewDecoder(), undoReplacement{})), nil
-}
-
-// markedEncoding takes a byte order mark off the text, and returns its encoding, or nil.
-func markedEncoding(in *bufio.Reader) encoding.Encoding {
+	in := bufio.NewReader(s)
 	first, _ := in.Peek(1) // the source repeats its error
-	for _, known := range []struct {
-		mark     string
-		encoding encoding.Encoding
-	}{
-		{"\xef\xbb\xbf", unicode.UTF8},
-		{"\xff\xfe\x00\x00", utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM)},
-		{"\x00\x00\xfe\xff", utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM)},
-		{"\xff\xfe", unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)},
-		{"\xfe\xff", unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)},
-	} {
-		if string(first) != known.mark[:1] { // a live stream mustn't wait for further bytes
-			continue
-		}
-		if head, _ := in.Peek(len(known.mark)); string(head) == known.mark {
-			_, _ = in.Discard(len(head)) // they are in the buffer
-			return known.encoding
-		}
-	}
-	return nil
-}
-
-// undoReplacement makes each character that a decoder has replaced invalid again, so that its line is refused.
-type undoReplacement struct{ transform.NopResetter }
-
-func (undoReplacement) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
-	if len(dst) < len(src) { // a character mustn't be split
-		return 0, 0, transform.ErrShortDst
-	}
-	return transform.Nop.Transform(dst, bytes.ReplaceAll(src, []byte("\uFFFD"), []byte("\xff\xff\xff")), atEOF)
+	return transform.NewReader(in, userfile.Decoder(first, named)), nil
 }
 
 func pieces(from source) Chunks {

@@ -104,7 +104,7 @@ func (f field) valueOf(t *tooltypes.Type) (any, error) {
 // text decodes a part or a body as the lines of a stream are decoded. A query is always UTF-8.
 func (f field) text() (string, error) {
 	if f.fileName != "" && f.charset == "" {
-		text, err := userfile.Text(f.content)
+		text, err := userfile.Verbatim(f.content)
 		return string(text), err
 	}
 	if !f.inQuery {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/internal/bundle"
-	"github.com/snakepit-go/snakepit/internal/lineends"
 )
 
 const (
@@ -54,23 +53,28 @@ func topIgnores(root, config string) (ignores, error) {
 	for i := range quiet {
 		quiet[i].quiet = true
 	}
-	docker, err := readDockerIgnore(root)
-	defaults := slices.Concat(quiet, parsePatterns("", private), hostSecrets(root, config), parsePatterns("", locks))
-	return ignores{git: ofRepository(root), docker: docker, defaults: defaults}, err
+	docker, dockerErr := readDockerIgnore(root)
+	git, gitErr := ofRepository(root)
+	secrets, configErr := hostSecrets(root, config)
+	defaults := slices.Concat(quiet, parsePatterns("", private), secrets, parsePatterns("", locks))
+	return ignores{git: git, docker: docker, defaults: defaults}, cmp.Or(dockerErr, gitErr, configErr)
 }
 
 // ofRepository returns the patterns of the .gitignore files above a folder in its Git repository.
-func ofRepository(dir string) (all []pattern) {
+func ofRepository(dir string) (all []pattern, notText error) {
 	for above := ""; ; {
 		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
-			return all
+			return all, notText
 		}
 		if filepath.Dir(dir) == dir {
-			return nil
+			return nil, nil
 		}
 		above = filepath.Base(dir) + "/" + above
 		dir = filepath.Dir(dir)
-		found, _ := readPatterns(filepath.Join(dir, ".gitignore"), "") // Git goes on without a file that it can't read
+		found, err := readPatterns(filepath.Join(dir, ".gitignore"), "")
+		if _, ok := errors.AsType[*userfile.EncodingError](err); ok { // Git goes on without a file that it can't open.
+			notText = err
+		}
 		for i := range found {
 			found[i].above = above
 		}
@@ -137,12 +141,12 @@ func readIgnoreFile(file string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	text, err := userfile.Document(raw)
+	text, err := userfile.Text(raw)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", file, err)
 	}
 	// The usual .gitignore for macOS names the file "Icon\r" with the pattern Icon[\r].
-	return strings.ReplaceAll(string(lineends.Normalize(text)), "[\n]", "[\r]"), nil
+	return strings.ReplaceAll(string(text), "[\n]", "[\r]"), nil
 }
 
 func parsePatterns(base, text string) (all []pattern) {

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/userfile"
-	"github.com/snakepit-go/snakepit/internal/lineends"
 )
 
 // keySearch is how much of a file is searched for a key. It's above a key with all public authorities.
@@ -30,7 +29,11 @@ const (
 )
 
 func findKey(e entry) keyUse {
-	text := beginningOf(e)
+	raw := beginningOf(e)
+	text, err := userfile.Text(raw)
+	if err != nil { // A key in another encoding is as secret.
+		text = bytes.ReplaceAll(raw, []byte{0}, nil)
+	}
 	at := keyStart.FindIndex(text)
 	if at == nil {
 		return noKey
@@ -40,15 +43,16 @@ func findKey(e entry) keyUse {
 		return keyFile
 	}
 	// OpenSSL writes attributes, certificates or the key's numbers before a key.
-	isProgram := bytes.HasPrefix(text, []byte("#!")) || bytes.Contains(text, []byte{0})
+	isProgram := bytes.HasPrefix(text, []byte("#!")) || (err != nil && bytes.Contains(raw, []byte{0}))
 	extensions := []string{"", ".pem", ".key", ".crt", ".cer", ".cert", ".p8", ".priv", ".asc", ".txt", ".bak", ".old"}
-	if bytes.HasSuffix(lineends.Normalize(before), []byte("\n")) && !isProgram && slices.Contains(extensions, strings.ToLower(filepath.Ext(e.name))) {
+	last := before[len(before)-1]
+	if (last == '\n' || last == '\r') && !isProgram && slices.Contains(extensions, strings.ToLower(filepath.Ext(e.name))) {
 		return keyFile
 	}
 	return quotedKey
 }
 
-// beginningOf returns the first bytes of a file, in UTF-8 if they are text. Pack reports a file that can't be read.
+// beginningOf returns the first bytes of a file. Pack reports a file that can't be read.
 func beginningOf(e entry) []byte {
 	if !e.mode.IsRegular() {
 		return nil
@@ -59,8 +63,5 @@ func beginningOf(e entry) []byte {
 	}
 	defer func() { _ = file.Close() }() // it was only read
 	raw, _ := io.ReadAll(io.LimitReader(file, keySearch))
-	if text, err := userfile.Document(raw); err == nil {
-		return text
-	}
 	return raw
 }

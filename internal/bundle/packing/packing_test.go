@@ -178,6 +178,26 @@ func TestPrivateKeyIsLeftOutUnderAnyName(t *testing.T) {
 	}
 }
 
+func TestSecretsStayOutWhateverTheEncoding(t *testing.T) {
+	t.Parallel()
+	unmarked := func(text string) string { return strings.Join(strings.Split(text, ""), "\x00") + "\x00" }
+	for _, name := range []string{".snakepitignore", ".gitignore", ".dockerignore"} {
+		_, err := packing.Scan(folder(t, name+"="+unmarked("credentials.json\n"), "credentials.json"))
+		if err == nil || !strings.Contains(err.Error(), name+": line 1") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	repository := folder(t, ".git/HEAD", ".gitignore="+unmarked("credentials.json\n"), "app/credentials.json")
+	if _, err := packing.Scan(filepath.Join(repository, "app")); err == nil {
+		t.Error("a .gitignore above the folder was skipped")
+	}
+	f, err := packing.Scan(folder(t, "id.pem="+unmarked("-----BEGIN PRIVATE KEY-----\n"+strings.Repeat("A", 64))))
+	check(t, err)
+	if got := strings.Join(f.LeftOut, " "); got != "id.pem" {
+		t.Errorf("left out %q", got)
+	}
+}
+
 func TestLoneCREndsALine(t *testing.T) {
 	t.Parallel()
 	key := "subject\r-----BEGIN PRIVATE KEY-----\r" + strings.Repeat("A", 64) + "\r"

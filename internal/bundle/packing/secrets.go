@@ -2,6 +2,7 @@ package packing
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -15,9 +16,12 @@ import (
 // hostSecrets returns patterns for the private files that a folder's configuration names, since a host
 // may run from the same folder. The host that takes the deploy reports a file that is wrong. Package
 // config can't read it here, since it may need variables that only the nodes have.
-func hostSecrets(root, config string) (all []pattern) {
+func hostSecrets(root, config string) (all []pattern, _ error) {
 	raw, _ := os.ReadFile(filepath.Join(root, config))
-	text, _ := userfile.Document(raw)
+	text, err := userfile.Text(raw)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", config, err)
+	}
 	var knobs map[string]any
 	_ = yaml.Unmarshal(text, &knobs)
 	texts := textsOf(knobs, "")
@@ -30,7 +34,7 @@ func hostSecrets(root, config string) (all []pattern) {
 			all = append(all, pattern{parts: strings.Split(filepath.ToSlash(filepath.Clean(path)), "/")})
 		}
 	}
-	return all
+	return all, nil
 }
 
 // textsOf lists the texts in a group of knobs, by the knobs' full names.

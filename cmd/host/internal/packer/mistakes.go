@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/adapters/python"
-	"github.com/snakepit-go/snakepit/internal/lineends"
+	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/internal/pack"
 )
 
@@ -31,7 +31,9 @@ func (d *draft) warnOfAdapter(name, whyInvalid string) {
 }
 
 func hasOpenBlock(script []byte) bool {
-	script = lineends.Normalize(script)
+	if text, err := userfile.Text(script); err == nil { // A script may declare another encoding.
+		script = text
+	}
 	start := blockStart.FindIndex(script)
 	return start != nil && !blockEnd.Match(script[start[1]:])
 }

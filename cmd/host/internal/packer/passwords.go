@@ -8,7 +8,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/internal/deploying"
 	"github.com/snakepit-go/snakepit/host/userfile"
-	"github.com/snakepit-go/snakepit/internal/lineends"
 	"github.com/snakepit-go/snakepit/internal/pack"
 )
 
@@ -17,9 +16,9 @@ var (
 	credentials = regexp.MustCompile(`(?i)(https?://)[^\s/"?#]+@`)
 	// ofInstallers matches the paths of files that only installers read.
 	ofInstallers = regexp.MustCompile(`(?i)(requirements|constraints).*\.(txt|in)$|\.lock$|/(pyproject|uv|pdm|poetry|pylock[^/]*)\.toml$|/(pip\.conf|pip\.ini|setup\.cfg|Pipfile|PKG-INFO)$`)
-	scriptBlock  = regexp.MustCompile(`# /// script\s*\n(#.*\n)+`)
+	scriptBlock  = regexp.MustCompile(`# /// script\s*[\r\n](#[^\r\n]*(\r\n?|\n))+`)
 	// forInstallers matches a line that names an index, or a requirement with a URL.
-	forInstallers = regexp.MustCompile(`(?im)^(\s*-[ifrce] |.*(index-url|--(default-)?index|find-links|(?-i:\b(PIP|UV)_\w+)|pip3? install|git\+|@ ?https?:|\.whl)).*`)
+	forInstallers = regexp.MustCompile(`(?i)(^|[\r\n])(\s*-[ifrce] |[^\r\n]*(index-url|--(default-)?index|find-links|(?-i:\b(PIP|UV)_\w+)|pip3? install|git\+|@ ?https?:|\.whl))[^\r\n]*`)
 	// password matches what may be a password for anything.
 	password = regexp.MustCompile(`://[^\s/"?#:]*:[^\s/"?#$]+@|UV_\w+_PASSWORD`)
 )
@@ -58,7 +57,7 @@ func (d *draft) removePasswords() error {
 
 // withoutIndexPasswords changes no code, and of a file that isn't an installer's only single lines.
 func withoutIndexPasswords(name, raw string) string {
-	decoded, err := userfile.Document([]byte(raw))
+	decoded, err := userfile.Verbatim([]byte(raw))
 	if err != nil {
 		decoded = []byte(raw)
 	}
@@ -71,21 +70,10 @@ func withoutIndexPasswords(name, raw string) string {
 	case path.Ext(name) == ".py":
 		parts = scriptBlock
 	}
-	if clean := withoutCredentialsIn(text, parts); clean != text {
+	if clean := parts.ReplaceAllStringFunc(text, withoutCredentials); clean != text {
 		return clean
 	}
 	return raw
-}
-
-// withoutCredentialsIn changes only the parts of a text that match, and none of its ends of lines.
-func withoutCredentialsIn(text string, parts *regexp.Regexp) string {
-	var clean strings.Builder
-	done := 0
-	for _, at := range parts.FindAllIndex(lineends.Normalize([]byte(text)), -1) {
-		clean.WriteString(text[done:at[0]] + withoutCredentials(text[at[0]:at[1]]))
-		done = at[1]
-	}
-	return clean.String() + text[done:]
 }
 
 func withoutCredentials(text string) string { return credentials.ReplaceAllString(text, "$1") }

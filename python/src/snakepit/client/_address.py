@@ -165,14 +165,14 @@ def _whole(path: str) -> str:
 
 def _pem(path: Path) -> bytes:
     try:
-        content = path.read_bytes()
+        content = path.read_text("utf-8-sig", "replace")
     except OSError as e:
         text = f"{path} can't be read: {e.strerror}"
         raise _wrong(text) from None
-    if b"-----BEGIN " not in content:
+    if "-----BEGIN " not in content:
         text = f"{path} isn't a PEM file"
         raise _wrong(text)
-    return b"\n".join(content.splitlines()) + b"\n"  # gRPC takes a lone CR for no end of a line
+    return f"{content}\n".encode()
 
 
 def _wrong(text: str) -> errors.Error:
