@@ -34,7 +34,8 @@ class Echo:
 def keep_ray_local(folder: str) -> None:
     """Keeps Ray on loopback, and its files out of the user's home."""
     os.environ["RAY_USAGE_STATS_ENABLED"] = "0"
-    os.environ["RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER"] = "0"  # Despite its name, Linux reads it too.
+    # Otherwise Ray finds its address by connecting a socket to 8.8.8.8. Linux reads this name too.
+    os.environ["RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER"] = "0"
     os.environ["HOME"] = folder
     # Without this file, Ray asks the clouds' metadata servers, even with statistics off.
     Path(folder, "ray_bootstrap_config.yaml").write_text("{}")

@@ -41,7 +41,7 @@ func brokenJSON(text []byte, err error) error {
 	}
 	before := text[:min(int(syntax.Offset), len(text))]
 	line := 1 + bytes.Count(before, []byte{'\n'})
-	column := utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:])
+	column := max(1, utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:]))
 	return fmt.Errorf("the JSON is broken at line %d, column %d: %w", line, column, syntax)
 }
 
