@@ -52,7 +52,7 @@ func TestStandInsAreOfferedBeforeTheCall(t *testing.T) {
 	if o := runOn(t, h, "call", "train", "--host-tool", "heard=1"); o.code != 1 || !strings.Contains(o.stderr, "there already") || len(h.calls) != 0 {
 		t.Errorf("exit %d, %s, %d calls", o.code, o.stderr, len(h.calls))
 	}
-	for flag, want := range map[string]string{"heard={": "JSON", "=1": "want the function's name", "a b": "want the function's name", "heard=": "empty"} {
+	for flag, want := range map[string]string{"heard={": "JSON", "=1": "want the function's name", "a b": "want the function's name", "heard=": "unexpected end"} {
 		h := &fakeHost{}
 		if o := runOn(t, h, "call", "f", "--host-tool", flag); o.code != 2 || !strings.Contains(o.stderr, want) || len(h.calls) != 0 {
 			t.Errorf("%q: exit %d, %s; want %q", flag, o.code, o.stderr, want)
