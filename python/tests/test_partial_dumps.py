@@ -56,11 +56,12 @@ def test_a_missing_date_of_pandas_is_null() -> None:
         assert sent(page, page.model_construct(rows=rows)) == {"rows": expected}
 
 
-def test_json_as_a_text_is_reported(caplog) -> None:
+@pytest.mark.parametrize("check", [False, True])
+def test_json_as_a_text_is_refused(check) -> None:
     text = Line(price=2).model_dump_json()
-    assert (sent(Line | str, text), caplog.text) == (text, "")
-    assert sent(Line, text, check_results=False) == text
-    assert "JSON as a text" in caplog.text
+    assert sent(Line | str, text, check_results=check) == text
+    with pytest.raises(errors.InvalidResultError, match="Expected `object`, got `str`"):
+        sent(Line, text, check_results=check)
 
 
 def test_a_dict_that_can_be_no_dump_is_a_row() -> None:

@@ -231,15 +231,25 @@ def test_union_takes_the_option_that_is_nearest():
     assert sent(Ok | Failed, failed | {"trace": "secret"}) == failed
 
 
+@pytest.mark.parametrize("check", [False, True])
 @pytest.mark.parametrize("kind", DECLARED)
-def test_value_that_is_another_thing_is_refused_unless_it_has_no_fields(kind):
-    for hint, value in [(kind, {"error": "x"}), (kind, [ROW]), (list[kind], ROW)]:
+def test_value_that_is_another_thing_is_refused(kind, check):
+    others = [(kind, {"error": "x"}), (kind, [ROW]), (list[kind], ROW), (list[kind], ["gone"])]
+    for hint, value in others:
         with pytest.raises(errors.InvalidResultError, match="give doesn't fit its hint"):
-            result(hint, value, declared=True)
+            result(hint, value, declared=True, check_results=check)
+
+
+@pytest.mark.parametrize("kind", DECLARED)
+def test_without_the_check_only_pydantic_refuses_a_field_of_a_wrong_type(kind):
     unchecked = {"declared": True, "check_results": False}
+    row = SimpleNamespace(**ROW | {"name": 5})
     assert result(kind, None, **unchecked) is None
-    assert result(list[kind], ["gone"], **unchecked) == ["gone"]
-    assert result(kind, SimpleNamespace(name=5, password_hash="x"), **unchecked) == {"name": 5}  # noqa: S106
+    if kind in (UserOut, CheckedOut):
+        with pytest.raises(errors.InvalidResultError, match=r"valid string at \$\.name"):
+            result(kind, row, **unchecked)
+    else:
+        assert result(kind, row, **unchecked) == {"name": 5}
 
 
 class Account(BaseModel):

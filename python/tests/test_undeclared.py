@@ -229,12 +229,11 @@ def test_map_of_another_option_is_no_row(other, value):
     assert result(holder, holder(item=value), declared=True) == {"item": {"a": 1}}
 
 
-def test_row_with_an_unknown_tag_gets_the_fewest_fields():
+def test_row_with_an_unknown_tag_is_refused():
     hint = RootModel[list[Admin | Public]]
     rows = [{"kind": "guest", "name": "ann", "mail": "secret"}]
-    assert result(hint, rows, declared=True, check_results=False) == [
-        {"kind": "guest", "name": "ann"}
-    ]
+    with pytest.raises(errors.InvalidResultError, match=r"\$\[0\]\.kind"):
+        result(hint, rows, declared=True, check_results=False)
 
 
 def test_number_for_a_decimal_keeps_its_option():

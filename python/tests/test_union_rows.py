@@ -46,7 +46,7 @@ def test_iterator_for_a_list_keeps_its_items(check) -> None:
 
 @pytest.mark.parametrize("base", [BaseModel, TypedDict])
 @pytest.mark.parametrize("discriminator", [None, "role"])
-def test_invalid_row_gets_the_fields_of_its_tag(base, discriminator) -> None:
+def test_row_gets_the_fields_of_its_tag_or_is_refused(base, discriminator) -> None:
     class Admin(base):
         role: Literal["admin"]
         name: str
@@ -57,15 +57,18 @@ def test_invalid_row_gets_the_fields_of_its_tag(base, discriminator) -> None:
         name: str
 
     hint = Annotated[Admin | Guest, Field(discriminator=discriminator)]
-    guest = {"role": "guest", "name": None}
-    row = guest | {"key": "secret"}
     page = create_model("Page", user=(hint, ...))
-    given = SimpleNamespace(**row) if base is BaseModel else row
-    assert sent(hint, given, check_results=False) == guest
-    assert sent(page, SimpleNamespace(user=given), check_results=False) == {"user": guest}
+    make = SimpleNamespace if base is BaseModel else dict
+    guest, more = {"role": "guest", "name": "ann"}, {"key": "secret"}
+    assert sent(hint, make(**guest, **more)) == guest
+    assert sent(page, SimpleNamespace(user=make(**guest, **more))) == {"user": guest}
+    invalid = make(role="guest", name=None, **more)
+    for kind, value in (hint, invalid), (page, SimpleNamespace(user=invalid)):
+        with pytest.raises(errors.InvalidResultError):
+            sent(kind, value, check_results=False)
 
 
-def test_invalid_row_may_have_its_tag_under_an_alias() -> None:
+def test_row_may_have_its_tag_under_an_alias() -> None:
     class Admin(BaseModel):
         role: Literal["admin"] = Field("admin", alias="type")
         name: str
@@ -75,11 +78,10 @@ def test_invalid_row_may_have_its_tag_under_an_alias() -> None:
         role: Literal["guest"] = Field("guest", alias="type")
         name: str
 
-    row = {"type": "guest", "name": None, "key": "secret"}
-    assert sent(Admin | Guest, SimpleNamespace(**row), check_results=False) == {
-        "role": "guest",
-        "name": None,
-    }
+    row = {"type": "guest", "name": "ann", "key": "secret"}
+    assert sent(Admin | Guest, SimpleNamespace(**row)) == {"role": "guest", "name": "ann"}
+    with pytest.raises(errors.InvalidResultError, match="no option"):
+        sent(Admin | Guest, SimpleNamespace(**row | {"name": None}), check_results=False)
 
 
 @pytest.mark.parametrize("check", [False, True])

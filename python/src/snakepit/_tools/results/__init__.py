@@ -36,6 +36,6 @@ that its first caller asked for.
 - An instance of a SQLModel table is loaded again after a commit. If its database session is closed,
   the call fails.
 
-With ``check_results: false``, a number, a text or ``None`` of a wrong type is sent as it is, and so
-are an object's fields that don't fit a model without validators.
+With ``check_results: false``, ``None`` may stand for anything, and a value of a wrong type is sent
+as it is where the hint declares no fields. A pydantic model still validates what stands for it.
 """

@@ -1,7 +1,7 @@
 """Gives the field of a model the container that its hint names, whatever was assigned to it.
 
-pydantic sends all that another container holds, also the fields that nothing declares. A value
-without fields stays as it is. Each function raises Misfit for a value of another shape.
+pydantic sends all that another container holds, also the fields that nothing declares. None
+stays as it is. Each function raises Misfit for a value of another shape.
 """
 
 from __future__ import annotations
@@ -11,12 +11,9 @@ from collections import UserString
 from collections.abc import ItemsView, Iterator, KeysView, Mapping, Sequence, ValuesView
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.containers import listed
-from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.node import got
 from snakepit._tools.results import dropped, held, sources
-from snakepit._tools.results.traits import traits_of
 from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
@@ -86,20 +83,6 @@ def _labels_of(frame: Any) -> dict[Any, list[Any]]:
     return found
 
 
-def is_one_record(value: Any, items: Iterable[Any], kinds: Iterable[Any] = ()) -> bool:
-    """Reports whether a value with these items is a single row, in the place of a list of rows.
-
-    kinds are the classes that the list's hint names. Some models are made of a number or a text.
-    """
-    if not (type(value) is tuple or is_row(value) or is_series(value)):
-        return False
-    models = list(filter(is_pydantics, kinds))
-    if type(value) is tuple and any(traits_of(kind).has_own_form for kind in models):
-        return False  # it may be a dump
-    plain = (i for i in items if sources.has_no_fields(i) and i is not None)
-    return any(not sources.is_gap(i) and not sources.is_taken(i, models) for i in plain)
-
-
 def items_of(value: Any, expected: str) -> Iterable[Any]:
     """Gives the items of what travels as a list. expected names the hint in the error."""
     if type(value) is list:
@@ -119,27 +102,11 @@ def items_of(value: Any, expected: str) -> Iterable[Any]:
     return items
 
 
-def records_of(value: Any, expected: str, kinds: Iterable[Any]) -> list[Any]:
-    """Gives the items of a list of records, and refuses the values of a single row."""
-    items = list(items_of(value, expected))
-    if is_one_record(value, items, kinds):
-        msg = f"Expected `array` of records, got the values of one {type(value).__name__}"
-        raise Misfit(msg)
-    return items
-
-
 def as_items(kind: type, value: Any) -> Any:
     """Gives a list or a tuple."""
-    if type(value) is kind or sources.has_no_fields(value):
+    if type(value) is kind or value is None:
         return value
     return kind(items_of(value, "array"))
-
-
-def as_records(kinds: Iterable[Any], value: Any) -> Any:
-    """Gives a list whose hint allows only records and containers as items."""
-    if type(value) is list or sources.has_no_fields(value):
-        return value
-    return records_of(value, "array", kinds)
 
 
 def as_iterated(value: Any) -> Any:
@@ -149,7 +116,7 @@ def as_iterated(value: Any) -> Any:
 
 def as_named_tuple(kind: Any, value: Any) -> Any:
     """Gives an instance of a named tuple, from its fields or its items."""
-    if isinstance(value, kind) or sources.has_no_fields(value):
+    if isinstance(value, kind) or value is None:
         return value
     if isinstance(value, Mapping):
         given = kind._field_defaults | dict(value)
@@ -163,7 +130,7 @@ def as_named_tuple(kind: Any, value: Any) -> Any:
 
 def as_dict(value: Any) -> Any:
     """Gives a dict."""
-    if type(value) is dict or sources.has_no_fields(value):
+    if type(value) is dict or value is None:
         return value
     if not isinstance(value, Mapping):
         raise got("object", value)
@@ -172,7 +139,7 @@ def as_dict(value: Any) -> Any:
 
 def as_record(schema: Core, value: Any) -> Any:
     """Gives the dict for a TypedDict, with the names of its fields in the place of aliases."""
-    if sources.has_no_fields(value):
+    if value is None:
         return value
     fields, kind = schema["fields"], schema.get("cls", dict)
     if not isinstance(value, Mapping):

@@ -66,7 +66,7 @@ class Dumper:
     def _dump(self, value: Any) -> Any:
         if self._has_own_dump and type(value) is dict:
             return self._by_own_dump(inputs.instance_of(value, [self._hint]))
-        if self._has_own_dump and not sources.has_no_fields(value):
+        if self._has_own_dump and value is not None:
             is_own = isinstance(value, self._hint)
             value = value if is_own else sources.as_model(value, [self._hint])
         if self._is_secret and isinstance(value, str | bytes):

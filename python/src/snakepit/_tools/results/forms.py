@@ -12,12 +12,9 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
-from snakepit._tools.hints.coreschema import is_pydantics
 from snakepit._tools.hints.node import reachable
-from snakepit._tools.results import unfiltered
 from snakepit._tools.results.containers import (
     is_column,
-    is_one_record,
     is_query,
     is_row,
     is_series,
@@ -43,14 +40,11 @@ class Forms:
         """The nodes, by id, that are a list or a map, or have one at some depth."""
         self.holding = self.with_lists | {id(n) for n in nodes if _has_number_or_gap(n)}
         """The same for those, a number or an optional value."""
-        self._for_scalars = {id(n) for n in nodes if unfiltered.is_for_scalars(n.hint)}
         maps = (n for n in nodes if isinstance(n, Map))
         self._plain_maps = {id(n) for n in maps if self.holding.isdisjoint(map(id, n.parts()))}
 
     def as_hinted(self, node: Node, value: Any, depth: int = 8) -> Any:
         """Gives the value, or a copy of it with such lists and numbers."""
-        if id(node) in self._for_scalars:
-            unfiltered.report_record(node.name, value)
         if id(node) not in self.holding or not depth:  # a value may contain itself
             return value
         if type(value) is Decimal:
@@ -94,24 +88,8 @@ class Forms:
         return parts.isdisjoint(self.with_lists) and have_their_forms(items)
 
 
-def wants_parts(node: Node) -> bool:
-    """Reports whether a hint allows only records and containers, beside None."""
-    options = [option for option in _allowed(node) if option.name != "null"]
-    return bool(options) and all(map(_has_parts, options))
-
-
-def kinds_of(node: Node) -> list[Any]:
-    """Gives the classes that a hint allows."""
-    return [getattr(option, "kind", None) for option in _allowed(node)]
-
-
 def _is_scalar(node: Node) -> bool:
     return all(option.name in ("null", "bool", "int", "float", "str") for option in _allowed(node))
-
-
-def _has_parts(node: Node) -> bool:
-    is_model = is_pydantics(getattr(node, "kind", None))
-    return is_model or node.drops_keys or isinstance(node, Map | Sequence | FixedTuple)
 
 
 def _listed(node: Sequence | FixedTuple, value: Any) -> Any:
@@ -125,9 +103,9 @@ def _listed(node: Sequence | FixedTuple, value: Any) -> Any:
         return value.tolist()  # they would go as texts
     if not (isinstance(value, tuple) or is_row(value) or is_series(value) or is_query(value)):
         return rows_of(value) if isinstance(node.part_at(0), Map) else value
-    items = value.to_list() if is_series(value) else tuple(value)
-    wants_rows = isinstance(node, Sequence) and wants_parts(node.item)
-    return value if wants_rows and is_one_record(value, items) else items
+    if not is_series(value):
+        return tuple(value)
+    return value if isinstance(node.part_at(0), Map | Sequence | FixedTuple) else value.to_list()
 
 
 def _inner_parts(node: Node) -> list[Node]:

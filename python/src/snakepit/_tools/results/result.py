@@ -214,7 +214,6 @@ class Result:
         as_files = pictures is not None
         media_type = self.media_type or pictures or ""
         before = wish.set(Wish(as_files, media_type, sent))
-        validated_before = sources.must_validate.set(knobs.check)
         try:
             if filters:
                 value = self._shaped(value, aliases=knobs.aliases, strict=strict)
@@ -222,7 +221,6 @@ class Result:
         except Misfit as e:
             raise self._refusal(e) from e.__cause__
         finally:
-            sources.must_validate.reset(validated_before)
             wish.reset(before)
             if sent and sent_figures is None:
                 figures.close(sent)

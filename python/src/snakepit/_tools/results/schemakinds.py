@@ -12,12 +12,11 @@ from snakepit._tools.hints.coreschema import (
     inside,
     is_file_check,
     is_pydantics,
-    is_root_model,
 )
-from snakepit._tools.results import dropped, masks, sources
+from snakepit._tools.results import dropped, inputs, masks, sources
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection
+    from collections.abc import Collection
 
 CLASSES: Final = ("model", "dataclass")
 UNIONS: Final = ("union", "tagged-union")
@@ -32,13 +31,7 @@ _SCALARS_AS_TEXT: Final = ("datetime", "date", "time", "timedelta", "bytes", "co
 _OPAQUE: Final = ("is-instance", "chain", "lax-or-strict", "json-or-python", "custom-error")
 
 
-def fitted(
-    kinds: list[Any],
-    others: list[Core],
-    rivals: tuple[Any, ...],
-    stand_in: Callable[[Any, list[Any]], Any],
-    value: Any,
-) -> Any:
+def fitted(kinds: list[Any], others: list[Core], rivals: tuple[Any, ...], value: Any) -> Any:
     """Gives an instance of one of the classes, unless one of the other options is for the value.
 
     An instance of a rival is for another option of a union further out, as in list[A] | list[B].
@@ -51,12 +44,14 @@ def fitted(
             return masks.masked_instance(value, base)
     if isinstance(value, (*kinds, *rivals)):
         return value
-    is_root = any(is_root_model(kind) for kind in kinds)
-    if sources.has_no_fields(value) and (others or not is_root):
+    if others and sources.has_no_fields(value):
         return value
     if any(_is_for(option, value) for option in others):
         return value
-    return stand_in(value, kinds)
+    is_map = isinstance(value, Mapping)
+    made = inputs.instance_of(value, kinds) if is_map else sources.as_model(value, kinds)
+    dropped.note_for_model(value, type(made), getattr(made, "model_extra", None) or ())
+    return made
 
 
 def _extra_sent(value: Any, declared: Any) -> Collection[str]:

@@ -11,7 +11,6 @@ import datetime as dt
 import functools
 import operator
 import sys
-from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final
 
@@ -24,11 +23,8 @@ from snakepit._tools.hints.coreschema import (
 )
 from snakepit._tools.results import (
     containers,
-    dropped,
     held,
-    inputs,
     schemakinds,
-    sources,
 )
 from snakepit._tools.results.options import Box, Option, Options
 from snakepit._tools.results.schemakinds import (
@@ -45,7 +41,7 @@ from snakepit._values.annotations import read_signature
 from snakepit._values.contents import Unfaithful
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable, Iterator
 
 _CONFIG: Final = {"ser_json_inf_nan": "constants"}  # else a NaN becomes None
 _FORMS: Final[dict[str, type]] = {
@@ -121,24 +117,10 @@ class _Rewriter:
         if not kinds or any(o["type"] in UNTYPED for o in options):
             return self._as_given(schema)
         others = [o for o in options if o["type"] not in (*CLASSES, "none")]
-        fit = functools.partial(
-            schemakinds.fitted, kinds, others, tuple(filter(None, self._rivals)), self._stand_in
-        )
+        rivals = tuple(filter(None, self._rivals))
+        fit = functools.partial(schemakinds.fitted, kinds, others, rivals)
         made = _through(fit, self._as_given(schema))
         return _through(_reloaded, made) if any(map(expired.may_expire, kinds)) else made
-
-    def _stand_in(self, value: Any, kinds: list[Any]) -> Any:
-        """Gives an instance for a value of another class, or else the finished JSON."""
-        if not isinstance(value, Mapping):
-            made = sources.as_model(value, kinds)
-        else:
-            made = inputs.instance_of(value, kinds)
-        if type(made) is not dict:
-            dropped.note_for_model(value, type(made), getattr(made, "model_extra", None) or ())
-            return made
-        if len(kinds) == 1:  # of several classes, nothing says whose dump it is
-            dropped.note_for_model(value, kinds[0], made)
-        return self._json_value(made)
 
     def _classes_in(self, schema: Core, seen: set[str]) -> Iterator[Any]:
         """Gives the outermost classes with fields inside a schema. A TypedDict counts as None."""
@@ -286,10 +268,6 @@ class _Rewriter:
 
     def _list_of(self, items: Core) -> Core:
         as_list = {"type": "list", "items_schema": self.rewrite(items)}
-        options = list(self._options(items))
-        if all(o["type"] in (*CLASSES, *CONTAINERS, "typed-dict", "none") for o in options):
-            kinds = [o["cls"] for o in options if o["type"] in CLASSES]
-            return _through(functools.partial(containers.as_records, kinds), as_list)
         return _through(functools.partial(containers.as_items, list), as_list)
 
     def _with_definitions(self, schema: Core) -> Core:

@@ -1,7 +1,7 @@
 """Gives a result the fields that its hint declares, and no others.
 
-Without check_results, a value of a wrong type is sent as it is if it has no fields. Any other is
-refused, since nothing says which of its fields a caller may see.
+Without check_results, None may stand in the place of declared fields. Any other value of a wrong
+type is refused there, since nothing says what of it a caller may see.
 """
 
 from __future__ import annotations
@@ -16,12 +16,12 @@ from snakepit._tools.hints.coreschema import is_root_model
 from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.unions import OneOf
-from snakepit._tools.results import dropped, sources, tags, unfiltered
-from snakepit._tools.results.containers import items_of, records_of
+from snakepit._tools.results import dropped, sources, tags
+from snakepit._tools.results.containers import items_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.dumper import Dumper
 from snakepit._tools.results.fitting import Fitting, source_for
-from snakepit._tools.results.forms import Forms, have_their_forms, kinds_of, takes_gap, wants_parts
+from snakepit._tools.results.forms import Forms, have_their_forms, takes_gap
 from snakepit._values import Marker
 from snakepit._values.codes import MAX_DEPTH
 from snakepit._values.exact import TOO_DEEP
@@ -44,12 +44,6 @@ class Plan:
             if isinstance(n, Declared) and self._is_flat(n)
         }
         """The keys of the classes for which a dict with just these keys needs no change."""
-        self.lists_of_records = {
-            id(n): kinds_of(n.item)
-            for n in _inside(root)
-            if isinstance(n, Sequence) and wants_parts(n.item)
-        }
-        """The classes of the items, for each list whose hint allows no numbers or texts."""
         self.keeps_plain = all(map(_keeps_plain, _inside(root)))
         """A value of exact types with just the declared keys needs no change."""
         self.dumpers = {
@@ -72,11 +66,6 @@ def _keeps_plain(node: Node) -> bool:
 
 def _declares(node: Node) -> bool:
     return isinstance(node, Declared) or (isinstance(node, Validated) and node.serializes)
-
-
-def _has_parts(node: Node) -> bool:
-    is_record = unfiltered.is_record(node.hint) and not is_root_model(node.hint)
-    return is_record or isinstance(node, Sequence | Map)
 
 
 def _inside(root: Node) -> Iterator[Node]:
@@ -115,8 +104,6 @@ class Shaping:
             flat = self._flat(node, value)
             if flat is not None:
                 return flat
-        if type(value) is str and _has_parts(node):
-            unfiltered.report_json_text(node.name, value)
         dumper = self._plan.dumpers.get(id(node))
         if dumper is not None:
             return dumper.dump(value)
@@ -127,7 +114,7 @@ class Shaping:
             return self.shape(chosen or inner, value)
         if is_root_model(type(value)):
             value = value.root
-        return value if sources.has_no_fields(value) else self._container(node, value)
+        return None if value is None else self._container(node, value)
 
     def _flat(self, node: Declared, value: dict[Any, Any]) -> dict[Any, Any] | None:
         """Takes the short way for a dict with just the declared keys; None for any other."""
@@ -176,16 +163,13 @@ class Shaping:
             return self.shape(own, value)
         if sources.has_no_fields(value):
             return value
-        # Without check_results a field may have a wrong type.
-        kinds = [getattr(option, "kind", None) for option in options]
-        for option, kind in zip(options, kinds, strict=True):
-            if id(option) not in self._plan.declaring or tags.rule_out(kind, kinds, value):
+        for option in options:  # a field may fit only by a conversion
+            if id(option) not in self._plan.declaring:
                 continue
             with contextlib.suppress(Misfit):
-                if sources.must_validate.get():
-                    Fitting(is_check=True, is_dumped=True).distance(option, value)
+                Fitting(is_check=True, is_dumped=True).distance(option, value)
                 return self.shape(option, value)
-        raise got(node.name, value)
+        raise Misfit("it fits no option of its union")
 
     def _record(self, node: Declared, value: Any) -> dict[str, Any]:
         source = source_for(node, value)
@@ -222,8 +206,7 @@ class Shaping:
 
     def _items(self, node: Node, value: Any) -> list[Any]:
         assert isinstance(node, Sequence | FixedTuple)  # noqa: S101  no other node has parts
-        kinds = self._plan.lists_of_records.get(id(node))
-        items = items_of(value, node.name) if kinds is None else records_of(value, node.name, kinds)
+        items = items_of(value, node.name)
         dumper = self._plan.dumpers.get(id(node.item)) if type(node) is Sequence else None
         shaped = dumper.dump_rows(items) if dumper is not None and type(items) is list else None
         if shaped is not None:

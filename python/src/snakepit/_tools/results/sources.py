@@ -3,22 +3,19 @@
 from __future__ import annotations
 
 import contextlib
-import contextvars
 import dataclasses
 import enum
 import functools
-import logging
 import math
 import sys
 from collections.abc import Mapping
 from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, Final, get_args
 
-from snakepit._tools.hints import Misfit, declared
+from snakepit._tools.hints import Misfit
 from snakepit._tools.hints import fields as hint_fields
 from snakepit._tools.hints.containers import listed
 from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
-from snakepit._tools.hints.declarations import is_field
 from snakepit._tools.hints.models import misfit_of, paths_of
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.scalars import without_numpy
@@ -29,10 +26,8 @@ from snakepit._tools.results import (
     iterators,
     masks,
     nat,
-    tags,
-    unfiltered,
 )
-from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of, validator_of
+from snakepit._tools.results.traits import MAX_CLASSES, fields_of, traits_of
 from snakepit._values.annotations import read_signature
 from snakepit._values.contents import Unfaithful, entries_of
 from snakepit._values.exact import EXACT
@@ -43,12 +38,6 @@ if TYPE_CHECKING:
 
 _WITHOUT_FIELDS: Final = (*EXACT, enum.Enum, PurePath)
 _GAPS: Final = ("NAType", "NaTType")
-
-must_validate: Final = contextvars.ContextVar("must_validate", default=False)
-"""The knob check_results is on for the result that is being sent.
-
-pydantic's serializers pass no argument on.
-"""
 
 
 def has_no_fields(value: object) -> bool:
@@ -133,20 +122,22 @@ def _entries(value: Any) -> Mapping[Any, Any] | None:
 
 
 def as_model(value: Any, kinds: Collection[Any]) -> Any:
-    """Makes an instance of one of pydantic's classes of a value's fields.
+    """Gives an instance of the first of pydantic's classes that validates a value's fields.
 
     Raises:
-        Misfit: the value is another thing.
+        Misfit: none does.
     """
-    if must_validate.get() and len(kinds) == 1:
+    refusal = sys.modules["pydantic"].ValidationError
+    if len(kinds) == 1:
+        (kind,) = kinds
         try:
-            return validated(with_none_for_gaps(value, *kinds), *kinds)[0]
-        except sys.modules["pydantic"].ValidationError as e:
-            raise misfit_in(value, next(iter(kinds)), e) from None
-    made = first_valid(value, kinds)
-    if made is None and must_validate.get():
-        raise got(" | ".join(kind.__name__ for kind in kinds), value)
-    return unchecked(value, kinds) if made is None else made
+            return validated(with_none_for_gaps(value, kind), kind)[0]
+        except refusal as e:
+            raise misfit_in(value, kind, e) from None
+    for kind in kinds:
+        with contextlib.suppress(refusal, Misfit):
+            return validated(value, kind)[0]
+    raise got(" | ".join(kind.__name__ for kind in kinds), value)
 
 
 def misfit_in(value: Any, kind: Any, error: Exception) -> Misfit:
@@ -177,39 +168,6 @@ def keys_for_none(kind: Any) -> set[Any]:
 def without_gaps(row: Mapping[Any, Any], keys: set[Any]) -> dict[Any, Any]:
     """Copies a row, with None for each NaN under one of the keys."""
     return {**row, **{key: None for key in keys if is_gap(row.get(key))}}
-
-
-def first_valid(value: Any, kinds: Collection[Any]) -> Any:
-    """Gives an instance of the first class that validates a value's fields, or None."""
-    for kind in kinds:
-        with contextlib.suppress(sys.modules["pydantic"].ValidationError, Misfit):
-            return validated(value, kind)[0]
-    return None
-
-
-def is_taken(item: Any, kinds: Collection[Any]) -> bool:
-    """Reports whether one of pydantic's classes validates a number or a text."""
-    for kind in kinds:
-        with contextlib.suppress(Exception):  # the author's validators raise anything
-            validator(kind)(item)
-            return True
-    return False
-
-
-def unchecked(value: Any, kinds: Collection[Any]) -> Any:
-    """Puts the fields of a value that no class validates into an instance.
-
-    Raises:
-        Misfit: the value is another thing, or the classes have code that must not be skipped.
-    """
-    kinds = [kind for kind in kinds if not tags.rule_out(kind, list(kinds), value)] or kinds
-    refusal = got(" | ".join(kind.__name__ for kind in kinds), value)
-    for kind in kinds:
-        try:
-            return _unchecked(value, kind)
-        except Misfit as e:
-            refusal = e if len(kinds) == 1 else refusal
-    raise refusal
 
 
 def validated(value: Any, kind: Any) -> tuple[Any, int]:
@@ -287,70 +245,6 @@ def _fields(kind: Any) -> dict[str, bool]:
     return {f.name: f.default is f.default_factory is missing for f in dataclasses.fields(kind)}
 
 
-def _unchecked(value: Any, kind: Any) -> Any:
-    if is_root_model(kind):
-        return kind.model_construct(value)
-    fields = _fields(kind)
-    traits = traits_of(kind)
-    names = {f.alias: name for name, f in traits.fields.items() if f.alias not in (None, *fields)}
-    source = source_of(value, [*fields, *names])
-    source = dataclasses.replace(
-        source, given={names.get(k, k): v for k, v in source.given.items()}
-    )
-    source.refuse_without(fields, kind)
-    has_other_keys = any(f.validation_alias != f.alias for f in traits.fields.values())
-    if traits.with_validators or has_other_keys:
-        # A validator may mask a field, and an alias may take it from another key.
-        try:
-            validated(value, kind)
-        except sys.modules["pydantic"].ValidationError as e:
-            raise misfit_in(value, kind, e) from None
-    if traits.validated and getattr(kind, "__pydantic_custom_init__", True):
-        _report_skipped_init(kind)
-    for name in (source.given.keys() & traits.aliases.keys()) - traits.serialized:
-        if unfiltered.is_for_scalars(traits.fields[name].annotation):
-            unfiltered.report_record(f"{kind.__name__}.{name}", source.given[name])
-    return constructed({n: _converted(v, kind, n) for n, v in source.given.items()}, kind)
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _report_skipped_init(kind: Any) -> None:
-    text = "a row doesn't fit %s, so it's sent without what the class's initializer does"
-    logging.getLogger("snakepit").error(text, kind.__name__)
-
-
-def _converted(item: Any, kind: Any, name: str) -> Any:
-    """Converts a number or a text of an invalid row as that of a valid row would be."""
-    if has_no_fields(item) or is_gap(item):
-        for reading in (item, None) if is_gap(item) else (item,):
-            with contextlib.suppress(Exception):  # it's the invalid one
-                made = validator_of(kind, name).validate_python(bigints.exact(reading, int))
-                if not (is_gap(item) and isinstance(made, str)):  # by coerce_numbers_to_str
-                    return made
-    return item
-
-
 def is_gap(value: object) -> bool:
     """Reports whether a value is what pandas puts into a row in place of None."""
     return math.isnan(value) if isinstance(value, float) else type(value).__name__ in _GAPS
-
-
-def constructed(given: Mapping[str, Any], kind: Any) -> Any:
-    """Makes an instance of a model or a dataclass without validating its fields."""
-    if hasattr(kind, "model_construct"):
-        return kind.model_construct(**given)
-    made = object.__new__(kind)
-    for f in dataclasses.fields(kind):
-        object.__setattr__(made, f.name, given[f.name] if f.name in given else _default_of(f))
-    return made
-
-
-def _default_of(f: dataclasses.Field[Any]) -> Any:
-    if f.default_factory is not dataclasses.MISSING:
-        return f.default_factory()
-    if f.default is dataclasses.MISSING:
-        return None
-    if not is_field(f.default):
-        return f.default
-    found = declared(Any, f.default)
-    return None if found.required or found.takes_data else found.make({})

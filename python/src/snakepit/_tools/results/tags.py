@@ -4,12 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import enum
-import functools
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Literal, get_args, get_origin
-
-from snakepit._tools.results.rowkeys import hints_by_key
-from snakepit._tools.results.traits import MAX_CLASSES
+from typing import TYPE_CHECKING, Any, get_args
 
 if TYPE_CHECKING:
     from snakepit._tools.hints import Node
@@ -23,13 +19,6 @@ def allow(literals: Mapping[str, list[Any]], value: Any) -> bool:
         if type(part) in (str, int) and part not in map(_without_enum, allowed):
             return False
     return True
-
-
-def rule_out(kind: Any, others: list[Any], value: Any) -> bool:
-    """Reports whether a value's tag isn't a class's own, and is that of another class."""
-    wrong = [key for key, own in _literals_of(kind).items() if not allow({key: own}, value)]
-    tables = map(_literals_of, others)
-    return any(key in t and allow({key: t[key]}, value) for t in tables for key in wrong)
 
 
 def by_function(hint: Any, union: OneOf, value: Any) -> Node | None:
@@ -50,12 +39,6 @@ def by_function(hint: Any, union: OneOf, value: Any) -> Node | None:
 def part_of(value: Any, key: str) -> Any:
     """Gives a value's item or attribute; None if it has none."""
     return value.get(key) if isinstance(value, Mapping) else getattr(value, key, None)
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _literals_of(kind: Any) -> dict[str, list[Any]]:
-    hints = hints_by_key(kind)
-    return {key: list(get_args(h)) for key, h in hints.items() if get_origin(h) is Literal}
 
 
 def _without_enum(value: Any) -> Any:

@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 import functools
-import sys
 from typing import TYPE_CHECKING, Any, Final, NewType, get_args, get_origin
 
 from snakepit._tools.hints import unaliased
 from snakepit._tools.hints.coreschema import (
     Core,
     children,
-    inside,
     is_files_own,
     is_pydantics,
-    is_root_model,
 )
 from snakepit._tools.hints.models import core_schema_of
 
@@ -108,11 +105,9 @@ class Traits:
         self.has_code = _has_code(core_schema_of(kind))
         """The class, or one inside it, may send another thing than it was given."""
         self.fields = fields_of(kind)
-        self.with_validators = {name for name in self.fields if _is_validated(kind, name)}
-        self.validated = set(self.fields) if has_initializer(kind) else self.with_validators
+        has_init = has_initializer(kind)
+        self.validated = {name for name in self.fields if has_init or _is_validated(kind, name)}
         """The fields that the author's code may change when an instance is made."""
-        self.serialized = {name for name in self.fields if serializers_of(kind, name)}
-        self.serialized |= {name for name, _ in _serializations_in_schema(kind)}
         self.nested = {name for name in self.fields if _holds_classes(kind, name)}
         """The fields in which there are further classes of pydantic."""
         decorators = getattr(kind, "__pydantic_decorators__", None)
@@ -148,40 +143,3 @@ def _has_code(schema: Core) -> bool:
     if fields and all(field["schema"]["type"] == "default" for field in fields):
         return True  # it would make a record of defaults of any dict
     return any(map(_has_code, children(schema)))
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def validator_of(kind: Any, name: str) -> Any:
-    """Gives a SchemaValidator for one field of a class."""
-    whole = core_schema_of(kind)
-    field = _schemas_of_fields(kind)[name]
-    schema = whole | {"schema": field} if "definitions" in whole else field
-    return sys.modules["pydantic_core"].SchemaValidator(schema, _own_schema(kind).get("config"))
-
-
-def _own_schema(kind: Any) -> Core:
-    parts = inside(core_schema_of(kind))
-    return next((part for part in parts if part.get("cls") is kind), {"type": "any"})
-
-
-def _schemas_of_fields(kind: Any) -> dict[str, Core]:
-    for part in () if is_root_model(kind) else inside(_own_schema(kind)):
-        if part["type"] == "model-fields":
-            return {name: field["schema"] for name, field in part["fields"].items()}
-        if part["type"] == "dataclass-args":
-            return {field["name"]: field["schema"] for field in part["fields"]}
-    return {}
-
-
-def _serializations_in_schema(kind: Any) -> Iterator[tuple[str, Core]]:
-    """Gives the author's serializers by field, also those of json_encoders and of custom types."""
-    left = [pair for pair in _schemas_of_fields(kind).items() if pair[0] in fields_of(kind)]
-    while left:
-        name, schema = left.pop()
-        if schema["type"] in ("model", "dataclass", "typed-dict") or is_files_own(schema):
-            continue
-        left += [(name, child) for child in children(schema)]
-        function = schema.get("serialization", {}).get("function")
-        module = getattr(getattr(function, "func", function), "__module__", "")
-        if function is not None and not str(module).startswith("pydantic"):
-            yield name, schema["serialization"]

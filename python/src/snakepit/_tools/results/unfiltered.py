@@ -3,22 +3,14 @@
 from __future__ import annotations
 
 import dataclasses
-import functools
-import logging
-import re
 from collections.abc import Callable, Iterator
-from types import UnionType
-from typing import Annotated, Any, Final, TypeVar, Union, get_args, get_origin
+from typing import Annotated, Any, TypeVar, get_args, get_origin
 
 from typing_extensions import is_typeddict
 
 from snakepit._tools.hints import fields
-from snakepit._tools.hints.coreschema import is_pydantics, is_root_model
-from snakepit._tools.results.traits import MAX_CLASSES, VALIDATORS, traits_of
-
-_SCALARS: Final = (None, type(None), bool, int, float, str)
-_JSON_RECORD: Final = re.compile(r'\[?\s*\{\s*"')
-_logger: Final = logging.getLogger("snakepit")
+from snakepit._tools.hints.coreschema import is_pydantics
+from snakepit._tools.results.traits import VALIDATORS
 
 
 @dataclasses.dataclass(frozen=True, eq=False)
@@ -78,53 +70,6 @@ def of_generic_base(kind: Any) -> Iterator[str]:
     for base in getattr(kind, "__orig_bases__", ()):
         if any(map(names_record, get_args(base))):
             yield _why(f"the base of {kind.__name__}", f"use {base!r:.200} itself, or a BaseModel")
-
-
-def report_json_text(hint_name: str, value: object) -> None:
-    """Reports JSON as a text in the place of a record, or of a list of records."""
-    if isinstance(value, str) and _JSON_RECORD.match(value):
-        _log_json_text(hint_name)
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _log_json_text(hint_name: str) -> None:
-    _logger.error(
-        "a result has JSON as a text in the place of `%s`, so callers get that text with all of "
-        "its fields; return the value itself",
-        hint_name,
-    )
-
-
-def is_for_scalars(hint: Any) -> bool:
-    """Reports whether a hint allows only numbers, texts, None and lists of those."""
-    if get_origin(hint) in (list, Union, UnionType) and get_args(hint):
-        return all(map(is_for_scalars, get_args(hint)))
-    return any(hint is kind for kind in _SCALARS)
-
-
-def report_record(place: str, value: object) -> None:
-    """Reports a record, or a list that begins with one, where is_for_scalars is true."""
-    first = value[0] if type(value) is list and value else value
-    kind: Any = type(first)
-    if kind in _SCALARS:
-        return
-    if isinstance(first, dict) or dataclasses.is_dataclass(kind) or _is_model(kind):
-        _log_record(place, kind.__name__)
-
-
-def _is_model(kind: Any) -> bool:
-    has_fields = is_pydantics(kind) and hasattr(kind, "model_fields") and not is_root_model(kind)
-    return has_fields and not traits_of(kind).has_own_form
-
-
-@functools.lru_cache(maxsize=MAX_CLASSES)
-def _log_record(place: str, kind: str) -> None:
-    _logger.error(
-        "a result has a %s in the place of `%s`, whose hint declares no fields, so callers get all "
-        "of its fields; correct the hint, or the value",
-        kind,
-        place,
-    )
 
 
 def is_record(hint: Any) -> bool:
