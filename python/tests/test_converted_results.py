@@ -303,3 +303,27 @@ def test_whole_result_keeps_further_keys_below_a_validator():
     page = create_model("Page", items=(Annotated[list[item], AfterValidator(list)], ...))
     assert sent(page, {"items": [{"a": 1}]}) == {"items": [{"a": 1, "n": 0}]}
     assert sent(page, {"items": [{"a": 1, "more": 2}]})["items"][0]["more"] == 2
+
+
+@pytest.mark.parametrize("check", [False, True])
+def test_declared_result_is_converted_whatever_check_results_says(check):
+    @tool
+    def give() -> tuple[list[float], list[float], list[str | None]]:
+        return SERIES, [Decimal("1.5")], ["x", math.nan]
+
+    with Harness(give, declared=True, check_results=check) as tools:
+        assert repr(list(tools.call("give"))) == "[[1.0], [1.5], ['x', None]]"
+
+
+def test_multi_value_dict_gives_one_value_where_that_is_declared():
+    class Multi(dict):
+        def getlist(self, key):
+            return dict.__getitem__(self, key)
+
+        def lists(self):
+            return dict.items(self)
+
+        def items(self):
+            return [(key, values[0]) for key, values in self.lists()]
+
+    assert sent(dict[str, str], Multi(a=["x", "y"]), declared=True) == {"a": "x"}

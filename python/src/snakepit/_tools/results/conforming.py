@@ -16,12 +16,13 @@ from snakepit._tools.results import coerced, forms, sources
 from snakepit._tools.results.containers import is_row, items_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.fitting import (
-    as_hinted_key,
-    as_hinted_scalar,
+    exact_types,
+    fits_by_columns,
     fits_by_dtype,
     map_of_row,
     source_for,
 )
+from snakepit._tools.results.forms import as_hinted_key, as_hinted_scalar
 from snakepit._values.frames import frame_of
 
 if TYPE_CHECKING:
@@ -32,6 +33,8 @@ if TYPE_CHECKING:
 def conformed(node: Node, value: Any, fitting: Fitting) -> Any:
     """Gives the value, or a copy with the hint's types. fitting has checked it against node."""
     match node:
+        case Scalar():
+            return value if type(value) is node.hint else as_hinted_scalar(node, value)
         case OneOf() if sources.is_gap(value) and forms.takes_gap(node):
             return None
         case OneOf():
@@ -46,8 +49,6 @@ def conformed(node: Node, value: Any, fitting: Fitting) -> Any:
             return _items(node, value, fitting)
         case Map():
             return _entries(node, value, fitting)
-        case Scalar():
-            return as_hinted_scalar(node, value)
         case _:
             inner = next(iter(node.alternatives()), None)  # of an alias, or of an Annotated hint
             return value if inner is None else conformed(inner, value, fitting)
@@ -58,6 +59,8 @@ def _entries(node: Map, value: Any, fitting: Fitting) -> Any:
         value = map_of_row(value)
     if not isinstance(value, Mapping):
         return value
+    if fitting.takes_one_value(node, value):
+        value = dict(value.items())
     keys, items = node.parts()
     made = {
         conformed(keys, as_hinted_key(keys, key, value), fitting): conformed(items, item, fitting)
@@ -67,15 +70,24 @@ def _entries(node: Map, value: Any, fitting: Fitting) -> Any:
 
 
 def _items(node: Sequence | FixedTuple, value: Any, fitting: Fitting) -> Any:
+    needs_list = fitting.needs_list(value)
+    if fits_by_dtype(node, value):
+        return value.tolist() if needs_list else value
     stays = fitting.keeps_frames and type(value).__name__ == "DataFrame" and frame_of(value)
-    if stays or fits_by_dtype(node, value) or not hasattr(value, "__len__"):
+    if stays or not (needs_list or hasattr(value, "__len__")):
         return value
     items = list(items_of(value, node.name))
+    if _have_their_types(node, items) or fits_by_columns(node, value):
+        return items if needs_list else value
     parts = ((node.part_at(i), item) for i, item in enumerate(items))
     made = [item if part is None else conformed(part, item, fitting) for part, item in parts]
-    if _same(made, items) and not fitting.is_sent_as_map(value):
+    if _same(made, items) and not needs_list:
         return value
     return type(value)(made) if type(value) in (tuple, set, frozenset) else made
+
+
+def _have_their_types(node: Sequence | FixedTuple, items: list[Any]) -> bool:
+    return type(node) is Sequence and exact_types(node.item).issuperset(map(type, items))
 
 
 def _record(node: Declared, value: Any, fitting: Fitting) -> Any:

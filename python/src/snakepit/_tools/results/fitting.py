@@ -9,7 +9,6 @@ import sys
 from collections.abc import Mapping
 from decimal import Decimal
 from typing import Any, Final, get_args, get_origin
-from uuid import UUID
 
 from snakepit import _values, errors
 from snakepit._tools.hints import Misfit, Node
@@ -23,14 +22,17 @@ from snakepit._tools.hints.instancefields import replaces_check
 from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.reader import Alias
-from snakepit._tools.hints.scalars import Anything, Scalar, without_numpy
+from snakepit._tools.hints.scalars import Anything, Scalar
 from snakepit._tools.hints.shapes import check_shape
 from snakepit._tools.hints.tensors import Tensor
 from snakepit._tools.hints.unions import OneOf
 from snakepit._tools.results import coerced, forms, inputs, masks, sources, unfiltered
-from snakepit._tools.results.containers import is_row, is_series, items_of
+from snakepit._tools.results.containers import is_query, is_row, is_series, items_of
 from snakepit._tools.results.declared import Declared, is_unset
+from snakepit._tools.results.forms import as_hinted_key, as_hinted_scalar
 from snakepit._tools.results.traits import VALIDATORS
+from snakepit._values.codes import MAX_LISTED
+from snakepit._values.contents import has_lists
 from snakepit._values.exact import EXACT
 from snakepit._values.frames import frame_of
 
@@ -39,8 +41,6 @@ _OTHER_CLASS: Final = 2
 _NARROWER: Final[dict[Any, type]] = {int: bool, dt.date: dt.datetime}
 """Subclasses whose JSON isn't that of their base."""
 _SENT_AS_THEY_ARE: Final = frozenset({*EXACT, list, dict, tuple, set, frozenset})
-_MAX_KEY: Final = 1 << 64  # str refuses a huge int
-_MAX_EXACT: Final = 1 << 53  # a float has each int up to this
 _OF_DTYPE: Final = {"b": bool, "i": int, "u": int, "f": float, "U": str}
 
 
@@ -99,7 +99,7 @@ class Fitting:
     ) -> None:
         self.aliases = aliases
         """The knob result_aliases."""
-        self.keeps_frames = is_dumped or has_tables
+        self.keeps_frames = has_tables and not is_dumped
         """The caller gets a data frame's rows without a conversion here."""
         self.rows: dict[tuple[Any, int], tuple[object, Any]] = {}
         """Each value in a model's place that needs another form, and that form, by model and id."""
@@ -116,6 +116,8 @@ class Fitting:
         Raises:
             Misfit: the value doesn't fit.
         """
+        if type(node) is Scalar and type(value) is node.hint:
+            return 0
         try:
             return self._distance(node, value)
         except Misfit:
@@ -132,18 +134,25 @@ class Fitting:
             self.rows[kind, id(row)] = row, form
             self.needs_conversion = True
 
-    def is_sent_as_map(self, value: Any) -> bool:
+    def needs_list(self, value: Any) -> bool:
         """Reports whether a value that has items wouldn't reach the caller as a list."""
+        if type(value) in (list, tuple):
+            return False
         if type(value).__name__ == "DataFrame":
             return not self.keeps_frames
-        return (
-            not self.is_dumped and type(value) is not list and (is_series(value) or is_row(value))
-        )
+        if is_series(value) or is_row(value):
+            return True
+        return self.is_dumped and (isinstance(value, tuple) or is_large(value) or is_query(value))
+
+    def takes_one_value(self, node: Map, value: Any) -> bool:
+        """Reports a multi-value dict, which travels with lists, for a hint of single values."""
+        _, items = node.parts()
+        return self.is_dumped and has_lists(value) and bool(exact_types(items))
 
     def _distance(self, node: Node, value: Any) -> int:
         match node:
             case OneOf() if self._is_check and sources.is_gap(value) and forms.takes_gap(node):
-                self.needs_conversion |= not self.is_dumped
+                self.needs_conversion = True
                 return 0
             case OneOf():
                 return self.nearest(node, value)[0]
@@ -264,12 +273,12 @@ class Fitting:
         return distance
 
     def _items(self, node: Sequence | FixedTuple, value: Any) -> int:
-        is_converted = self._is_check and self.is_sent_as_map(value)
+        is_converted = self._is_check and self.needs_list(value)
         self.needs_conversion |= is_converted
         return self._each_item(node, value) + (_OTHER_CLASS if is_converted else 0)
 
     def _each_item(self, node: Sequence | FixedTuple, value: Any) -> int:
-        if self._is_check and (fits_by_dtype(node, value) or _fits_by_columns(node, value)):
+        if self._is_check and (fits_by_dtype(node, value) or fits_by_columns(node, value)):
             return 0
         items = list(items_of(value, node.name))
         if self._is_check and _repeats_in_set(node, items):
@@ -305,6 +314,7 @@ class Fitting:
             self.needs_conversion = True
         if not isinstance(value, Mapping):
             raise got(node.name, value)
+        self.needs_conversion |= self.takes_one_value(node, value)
         distance = 0
         for key, item in value.items():
             sent = as_hinted_key(keys, key, value) if self._is_check else key
@@ -318,32 +328,6 @@ class Fitting:
         return distance
 
 
-def as_hinted_scalar(node: Node, value: Any) -> Any:
-    """Converts a value that loses nothing by it, and would be sent as another type than node's."""
-    kind = type(value)
-    if kind is Decimal and node.hint in (int, float):
-        return forms.as_number(node, value)
-    if node.hint is int and kind is not int:
-        is_whole = isinstance(value, float) and value.is_integer()
-        return int(value) if is_whole or kind.__name__ in ("bool", "bool_") else value
-    if node.hint is Decimal and _is_integer(value):  # as sum gives for no items
-        return Decimal(int(value))
-    if node.hint is complex:
-        is_exact = _is_integer(value) and abs(int(value)) <= _MAX_EXACT
-        return complex(value) if is_exact or type(without_numpy(value)) is float else value
-    if node.hint is bool:  # SQLite and MySQL have no other form for it
-        return bool(value) if _is_integer(value) and value in (0, 1) else value
-    return str(value) if node.hint is str and isinstance(value, UUID) else value
-
-
-def as_hinted_key(node: Node, key: Any, among: Mapping[Any, Any]) -> Any:
-    """Gives an integer for ``str`` the text that it has in JSON, unless that's another key."""
-    if node.hint is not str or not _is_integer(key) or abs(int(key)) > _MAX_KEY:
-        return key
-    text = str(int(key))
-    return key if text in among else text
-
-
 def map_of_row(row: Any) -> dict[Any, Any]:
     """Gives the columns of a sqlite3.Row, or of its like.
 
@@ -354,11 +338,6 @@ def map_of_row(row: Any) -> dict[Any, Any]:
     if len(found) < len(row):
         raise Misfit("Expected `object`, got a row in which two columns have one name")
     return found
-
-
-def _is_integer(value: Any) -> bool:
-    plain = without_numpy(value)
-    return isinstance(plain, int) and type(plain) is not bool
 
 
 def _has_code(node: Validated) -> bool:
@@ -395,6 +374,12 @@ def _has_kind_of_dtype(node: NumpyArray, value: Any) -> bool:
     return are_floats or bool(sys.modules["numpy"].can_cast(value.dtype, node.dtype))
 
 
+def is_large(value: Any) -> bool:
+    """Reports whether a value is an array of numbers whose JSON would be a map."""
+    is_array = type(value).__name__ == "ndarray"
+    return is_array and value.size > MAX_LISTED and value.dtype.kind in "biuf"
+
+
 def fits_by_dtype(node: Node, value: Any) -> bool:
     """Tells without a list of its items that an array fits a hint of nested lists."""
     if type(value).__name__ != "ndarray" or not value.ndim:
@@ -408,7 +393,7 @@ def fits_by_dtype(node: Node, value: Any) -> bool:
     return isinstance(node, Anything) or _OF_DTYPE.get(value.dtype.kind) in exact_types(node)
 
 
-def _fits_by_columns(node: Node, value: Any) -> bool:
+def fits_by_columns(node: Node, value: Any) -> bool:
     """Tells without a list of its rows that a data frame fits a hint of a list of rows."""
     if type(node) is not Sequence or type(value).__name__ != "DataFrame" or frame_of(value) is None:
         return False

@@ -13,7 +13,7 @@ from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.scalars import Anything
 from snakepit._tools.hints.unions import OneOf
 from snakepit._tools.results.declared import Declared
-from snakepit._tools.results.fitting import exact_types, fits_by_dtype, is_set
+from snakepit._tools.results.fitting import exact_types, fits_by_dtype, is_large, is_set
 from snakepit._values.exact import SCALARS
 
 if TYPE_CHECKING:
@@ -71,7 +71,7 @@ def _of_list(node: Node, items: frozenset[type]) -> Glance:
     def glance(value: Any) -> bool | None:
         if type(value) is list:
             return items.issuperset(map(type, value)) or None
-        return False if fits_by_dtype(node, value) else None
+        return False if fits_by_dtype(node, value) and not is_large(value) else None
 
     return glance
 

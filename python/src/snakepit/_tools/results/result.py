@@ -44,7 +44,7 @@ class Knobs(msgspec.Struct, frozen=True):
 
 DEFAULT_KNOBS: Final = Knobs()
 
-# Only a hint with fields, containers or a serializer may change these. A float may become None.
+# Only a hint with fields or a serializer may change these, once they fit.
 _FORMLESS: Final = frozenset({str, bytes, int, bool, type(None)})
 
 
@@ -139,14 +139,15 @@ class Result:
         Raises:
             InvalidResultError: the value doesn't fit.
         """
-        needs_check = knobs.check and not (self.takes_any or type(value) in self.exact_types)
+        filters = declared and not knobs.whole
+        is_settled = self.takes_any or type(value) in self.exact_types
+        needs_check = (knobs.check or filters) and not is_settled  # the check also converts
         is_plain = self._glance(value) if needs_check else None
         if is_plain is not None and not (declared or knobs.aliases) and pictures is None:
             data = _values.encode_plain(value) if is_plain and codec is not JSON else None
             return data or codec.encode_parts(value, strict=strict)
         if declared and not needs_check and self._stays(value, aliases=knobs.aliases):
             return codec.encode_parts(value, strict=strict)
-        filters = declared and not knobs.whole
         if filters:
             self._refuse_response(value)
             self._refuse_unfiltered(value)
@@ -227,10 +228,7 @@ class Result:
 
     def _stays(self, value: object, *, aliases: bool) -> bool:
         """Reports quickly that the hint gives a value no other form."""
-        if type(value) not in _FORMLESS:
-            return False
-        plan = self._plan(aliases=aliases)
-        return not plan.declaring and not plan.forms.with_lists
+        return type(value) in _FORMLESS and not self._plan(aliases=aliases).declaring
 
     def _plan(self, *, aliases: bool) -> Plan:
         plan = self._plans.get(aliases)
@@ -273,7 +271,7 @@ class Result:
         """Gives the value with the hint's types, and whether it's plain, as columns.Test does.
 
         Raises:
-            InvalidResultError: the value doesn't fit.
+            InvalidResultError: the value doesn't fit. Without check_results it stays as it is.
         """
         if not (is_dumped or knobs.aliases):
             value = self._with_defaults(value)
@@ -289,9 +287,11 @@ class Result:
             if fitting.needs_conversion:
                 return conformed(self.node, value, fitting), False
         except Misfit as e:
-            raise self._refusal(e) from e.__cause__
+            if knobs.check:
+                raise self._refusal(e) from e.__cause__
         except RecursionError:
-            raise self._refusal(Misfit("it contains itself, or is nested too deep")) from None
+            if knobs.check:
+                raise self._refusal(Misfit("it contains itself, or is nested too deep")) from None
         return value, is_plain
 
     def _refusal(self, misfit: Misfit) -> errors.InvalidResultError:
@@ -303,7 +303,7 @@ class Result:
     def _shaped(self, value: Any, *, aliases: bool, strict: bool) -> Any:
         plan = self._plan(aliases=aliases)
         if not plan.declaring:
-            return plan.forms.as_hinted(self.node, value)
+            return value
         dropped_before = dropped.current.set(self._dropped)
         try:
             return Shaping(plan, strict=strict).shape(self.node, value)

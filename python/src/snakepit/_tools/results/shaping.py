@@ -21,7 +21,6 @@ from snakepit._tools.results.containers import items_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.dumper import Dumper
 from snakepit._tools.results.fitting import Fitting, source_for
-from snakepit._tools.results.forms import Forms, have_their_forms, takes_gap
 from snakepit._values import Marker
 from snakepit._values.codes import MAX_DEPTH
 from snakepit._values.exact import TOO_DEEP
@@ -37,7 +36,6 @@ class Plan:
         self.aliases = aliases
         self.declaring = {id(n) for n in _inside(root) if any(map(_declares, _inside(n)))}
         """The nodes, by id, that have declared fields or a serializer at some depth."""
-        self.forms = Forms(root)
         self.flat = {
             id(n): {f.key for f in n.fields}
             for n in _inside(root)
@@ -99,11 +97,9 @@ class Shaping:
             Misfit: the value is another thing than the hint says, or a serializer has failed.
         """
         if id(node) not in self._plan.declaring:
-            return self._plan.forms.as_hinted(node, value)
-        if isinstance(node, Declared) and type(value) is dict:
-            flat = self._flat(node, value)
-            if flat is not None:
-                return flat
+            return value
+        if type(value) is dict and value.keys() == self._plan.flat.get(id(node)):
+            return value
         dumper = self._plan.dumpers.get(id(node))
         if dumper is not None:
             return dumper.dump(value)
@@ -115,15 +111,6 @@ class Shaping:
         if is_root_model(type(value)):
             value = value.root
         return None if value is None else self._container(node, value)
-
-    def _flat(self, node: Declared, value: dict[Any, Any]) -> dict[Any, Any] | None:
-        """Takes the short way for a dict with just the declared keys; None for any other."""
-        if value.keys() != self._plan.flat.get(id(node)):
-            return None
-        forms = self._plan.forms
-        if id(node) not in forms.with_lists and have_their_forms(value.values()):
-            return value
-        return value | {f.key: forms.as_hinted(f.node, value[f.key]) for f in node.fields}
 
     def _container(self, node: Node, value: Any) -> Any:
         if id(value) in self._open:
@@ -150,8 +137,7 @@ class Shaping:
 
     def _option(self, node: OneOf, value: Any) -> Any:
         options = [o for o in node.options if o.name != "null"]
-        is_none = value is None or (sources.is_gap(value) and takes_gap(node))
-        if is_none and len(options) < len(node.options):
+        if value is None and len(options) < len(node.options):
             return None
         if len(options) == 1:
             return self.shape(options[0], value)
