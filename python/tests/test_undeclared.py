@@ -3,10 +3,11 @@
 import collections
 import dataclasses
 import decimal
+import pathlib
 import queue
 import random
 import types
-from collections.abc import Mapping, Sequence, ValuesView
+from collections.abc import Iterable, Mapping, Sequence, ValuesView
 from typing import Annotated, Generic, Literal, NamedTuple, TypeVar
 
 import pydantic
@@ -243,3 +244,34 @@ def test_number_for_a_decimal_keeps_its_option():
 
     row = {"name": "ann", "price": 0}
     assert result(Priced | UserDict, row, declared=True) == row
+
+
+@pytest.mark.parametrize("kind", [UserOut, UserDict])
+@pytest.mark.parametrize(
+    "other", [pathlib.Path, pydantic.HttpUrl, dict[str, Other], Iterable[str]], ids=str
+)
+def test_option_that_refuses_an_assigned_row_lets_no_field_through(kind, other):
+    holder = create_model("Holder", item=(kind | other, ...))
+    assert result(holder, holder.model_construct(item=ROW), declared=True) == {"item": ANN}
+
+
+def test_assigned_value_that_fits_no_option_is_refused():
+    holder = create_model("Holder", item=(Public | Admin, ...))
+    row = {"kind": "guest", "name": "ann", "mail": "secret"}
+    with pytest.raises(errors.InvalidResultError, match="fits no option"):
+        result(holder, holder.model_construct(item=row), declared=True)
+
+
+def test_search_for_an_option_runs_no_validator_again():
+    class Visit(BaseModel):
+        count: int = 0
+        note: str = None  # pydantic's serializer finds no option for this
+
+        @pydantic.model_validator(mode="after")
+        def counted(self):
+            self.count += 1
+            return self
+
+    holder = create_model("Holder", item=(list[Other] | list[Visit], ...))
+    value = holder(item=[{}])
+    assert result(holder, value, declared=True) == {"item": [{"count": 1, "note": None}]}

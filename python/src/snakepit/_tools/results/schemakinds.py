@@ -8,8 +8,6 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints.coreschema import (
     Core,
-    children,
-    inside,
     is_file_check,
     is_pydantics,
 )
@@ -57,48 +55,6 @@ def fitted(kinds: list[Any], others: list[Core], rivals: tuple[Any, ...], value:
 def _extra_sent(value: Any, declared: Any) -> Collection[str]:
     allows_extra = getattr(declared, "model_config", {}).get("extra") == "allow"
     return (value.model_extra or ()) if allows_extra else ()
-
-
-def literals_of(options: list[Core]) -> dict[str, list[Any]]:
-    """Gives the values that the keys with a Literal allow, if the only option is a TypedDict."""
-    if [option["type"] for option in options] != ["typed-dict"]:
-        return {}
-    keys = ((key, field["schema"]) for key, field in options[0]["fields"].items())
-    return {key: schema["expected"] for key, schema in keys if schema["type"] == "literal"}
-
-
-def is_for_another(options: list[Core], value: Any) -> bool:
-    """Reports whether one of the options, which declare no fields, may be meant for a value."""
-    if any(option["type"] in UNTYPED for option in options):
-        return True
-    return any(
-        _is_for(o, value) and _allows_items(o, value) for o in options if o["type"] != "none"
-    )
-
-
-def lack_text(options: list[Core]) -> bool:
-    """Reports whether no option that may take a mapping takes a text as one of its values."""
-    values = (
-        option.get("values_schema", {"type": "any"}) for option in options if _is_for(option, {})
-    )
-    kinds = {part["type"] for schema in values for part in inside(schema)}
-    return kinds <= {"int", "float", "bool", "none", "nullable", "union", "list"}
-
-
-def _allows_items(option: Core, value: Any) -> bool:
-    """Reports false for records inside a container whose hint allows only numbers or texts."""
-    is_loose = any(part["type"] in (*UNTYPED, *MAPS, *_OPAQUE) for part in list(inside(option))[1:])
-    if is_loose or not children(option) or not isinstance(value, Mapping | list | tuple):
-        return True
-    return not any(map(_has_records, value.values() if isinstance(value, Mapping) else value))
-
-
-def _has_records(value: Any) -> bool:
-    if isinstance(value, list | tuple):
-        return any(map(_has_records, value))
-    return (
-        isinstance(value, Mapping) or is_pydantics(type(value)) or dataclasses.is_dataclass(value)
-    )
 
 
 def _is_for(option: Core, value: Any) -> bool:

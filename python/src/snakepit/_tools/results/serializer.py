@@ -6,7 +6,6 @@ pydantic does the rest: declared, excluded and computed fields, and the author's
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import datetime as dt
 import functools
 import operator
@@ -26,7 +25,7 @@ from snakepit._tools.results import (
     held,
     schemakinds,
 )
-from snakepit._tools.results.options import Box, Option, Options
+from snakepit._tools.results.options import Box, Option
 from snakepit._tools.results.schemakinds import (
     CLASSES,
     CONTAINERS,
@@ -75,7 +74,7 @@ def serializer_of(schema: Core, dump_model: Callable[[Any], Any]) -> Callable[[A
 
 
 def _fallback(dump_model: Callable[[Any], Any], value: Any) -> Any:
-    return held.json_value(value.by_nearest_option() if type(value) is Box else value, dump_model)
+    return held.json_value(value.by_valid_option() if type(value) is Box else value, dump_model)
 
 
 def _through(function: Callable[[Any], Any], then: Core = _ANY) -> Core:
@@ -215,29 +214,21 @@ class _Rewriter:
         classes = list(self._classes_in(schema, set()))
         with self._among([*self._rivals, *classes]):
             made = with_children(schema, self._as_given)
-        if not classes or (schema["type"] == "tagged-union" and None not in classes):
+        is_tagged = schema["type"] == "tagged-union"
+        if not classes or (is_tagged and None not in classes):
             return made  # rewrite has made an instance of one of the classes
-        declaring = filter(self._has_classes, children(schema))
-        alone = {id(choice): self._alone(choice) for choice in declaring}
-        plain = (choice for choice in children(schema) if id(choice) not in alone)
-        others = [option for choice in plain for option in self._options(choice)]
-        is_for_another = functools.partial(schemakinds.is_for_another, others)
-        options = Options([*alone.values()], is_for_another, schemakinds.lack_text(others))
         opened = with_children(made, functools.partial(_through, operator.attrgetter("value")))
-        if schema["type"] == "union":
-            return _through(options.boxed, opened)
-        by_tag = {tag: alone.get(id(choice)) for tag, choice in schema["choices"].items()}
-        options = dataclasses.replace(options, by_tag=by_tag, discriminator=schema["discriminator"])
-        return _through(options.boxed, opened | {"discriminator": Box.tag})
+        if is_tagged:
+            opened["discriminator"] = Box.tag
+        choices = schema["choices"].items() if is_tagged else enumerate(children(schema))
+        options = {key: self._alone(choice) for key, choice in choices}
+        return _through(functools.partial(Box, options, schema.get("discriminator")), opened)
 
     def _alone(self, choice: Core) -> Option:
         definitions = list(self._definitions.values())
         bare = {key: part for key, part in choice.items() if key != "ref"}
         whole = {"type": "definitions", "definitions": definitions, "schema": bare}
-        options = list(self._options(choice))
-        kinds = tuple(option["cls"] for option in options if option["type"] in CLASSES)
-        make_dump = functools.partial(serializer_of, whole, self._dump_model)
-        return Option(kinds, schemakinds.literals_of(options), make_dump)
+        return Option(whole, functools.partial(serializer_of, dump_model=self._dump_model))
 
     def _container(self, schema: Core) -> Core:
         """Rewrites a schema with parts. pydantic wouldn't filter a container of another type."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, get_args
 
 from snakepit._tools.hints import Misfit, Node
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
@@ -16,7 +16,7 @@ from snakepit._tools.hints.coreschema import is_root_model
 from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.unions import OneOf
-from snakepit._tools.results import dropped, sources, tags
+from snakepit._tools.results import dropped, sources
 from snakepit._tools.results.containers import items_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.dumper import Dumper
@@ -106,7 +106,7 @@ class Shaping:
         if isinstance(node, OneOf):
             return self._option(node, value)
         for inner in node.alternatives():  # of an alias, or of an Annotated hint
-            chosen = tags.by_function(node.hint, inner, value) if type(inner) is OneOf else None
+            chosen = _option_by_function(node.hint, inner, value) if type(inner) is OneOf else None
             return self.shape(chosen or inner, value)
         if is_root_model(type(value)):
             value = value.root
@@ -216,4 +216,19 @@ def _option_by_class(options: list[Node], value: object) -> Node | None:
         found = [o for o in options if getattr(o, "kind", None) is kind]
         if found:
             return found[0] if len(found) == 1 else None
+    return None
+
+
+def _option_by_function(hint: Any, union: OneOf, value: Any) -> Node | None:
+    """Finds the option whose Tag the Discriminator in an Annotated hint gives for a value."""
+    for part in get_args(hint)[1:]:
+        found = getattr(part, "discriminator", None)
+        function = getattr(found, "discriminator", found)  # a Field holds the Discriminator
+        if not callable(function):
+            continue
+        with contextlib.suppress(Exception):  # the author's function raises anything
+            tag = function(value)
+            for written, option in zip(get_args(union.hint), union.options, strict=True):
+                if any(getattr(m, "tag", m) == tag for m in get_args(written)[1:]):
+                    return option
     return None
