@@ -30,8 +30,7 @@ from pydantic import (
 from pydantic_core import core_schema
 
 from hinted import refusal, schema_of, signature_of, take
-from snakepit import DefinitionError, errors, tool
-from snakepit.testing import Harness
+from snakepit import DefinitionError
 
 
 class Address:
@@ -78,22 +77,12 @@ IN_LONDON = NOON.replace(tzinfo=ZoneInfo("Europe/London"))
         (Annotated[Address, Field(max_length=3)], "A@b", "a@b", "aa@b"),
         (Annotated[Address | None, at.MaxLen(3)], "A@b", "a@b", "aa@b"),
         (Annotated[Address, Field(pattern="b$")], "A@b", "a@b", "a@c"),
-        (Annotated[str, Meta(min_length=2), TO_PATH], "ab", Path("ab"), "a"),
-        (Annotated[str, TO_PATH, Meta(min_length=2)], "ab", Path("ab"), "a"),
-        (Annotated[str, Meta(pattern="^[0-9]+$"), PlainValidator(int)], "12", 12, "+12"),
         (Annotated[str, Meta(pattern="^[A-Z]{3}$"), LOWER], "USD", "usd", "usd"),
-        (Annotated[int, Meta(le=5), DOUBLED], 4, 8, 6),
-        (Annotated[str, Meta(min_length=1), STRIPPED], " a", "a", ""),
-        (Annotated[Iterable[int], AfterValidator(list), Meta(max_length=1)], [1], [1], [1, 2]),
-        (Annotated[str | int, AfterValidator(int), Meta(le=3)], "2", 2, "12"),
-        (Annotated[str | int, AfterValidator(str), Meta(le=3)], 2, "2", 12),
-        (Annotated[int | None, AfterValidator(lambda v: v or 9), Meta(le=3)], None, 9, 4),
         (Annotated[dt.datetime, at.Timezone(None), SAME], NOON.isoformat(), NOON, f"{NOON}Z"),
         (Annotated[int, at.Not(lambda v: v > 1)], 1, 1, 5),
         (Annotated[int | None, at.Predicate(lambda v: 1 / (v or 0) > 0)], None, None, 0),
         (Annotated[Any | None, at.Gt(0)], 1, 1, "x"),
         (Annotated[Iterable[int], Meta(max_length=1), AfterValidator(list)], [1], [1], [1, 2]),
-        (Annotated[str | None, EMPTY_IS_NONE, Meta(min_length=3)], "", None, "a"),
         (Annotated[set[int], Field(min_length=2)], [1, 2], {1, 2}, [1, 1]),
         (Annotated[frozenset[int] | None, Meta(min_length=2)], [1, 2], {1, 2}, [1, 1]),
         (Annotated[set[int], at.MaxLen(1)], [1, 1], {1}, [1, 2]),
@@ -105,17 +94,12 @@ IN_LONDON = NOON.replace(tzinfo=ZoneInfo("Europe/London"))
         (Annotated[set[int], at.Le({1})], [1], {1}, [2]),
         (Annotated[dt.time, Field(ge="09:00")], "10:00:00", dt.time(10), "08:00:00"),
         (Annotated[dt.datetime | float, Field(le=3600)], NOON, NOON, 3601.0),
-        (Annotated[bytes, SAME, Meta(max_length=2)], "aGk=", b"hi", "aGlp"),
-        (Annotated[list[Annotated[int, Meta(ge=0)]], SAME, Meta(max_length=3)], [0], [0], [-1]),
-        (Annotated[int, SAME, Meta(le=5)], 4, 4, "4"),
         (Annotated[str, Field(pattern=r"^(?=.*\d)")], "a1", "a1", "abc"),
         (Annotated[str | None, Field(pattern="^(?!x)"), SAME, Field(gt="")], "a", "a", "x"),
         (Annotated[str, SAME, Field(pattern="^(?!x)")], "a", "a", "x"),
         (Annotated[str, StringConstraints(pattern="^(?!x)", to_lower=True)], "AB", "ab", "x"),
         (Annotated[AnyUrl | None, ONLY_HTTPS], "https://a.b", AnyUrl("https://a.b"), "http://a.b"),
         (Annotated[AnyUrl | None, ONLY_HTTPS, SAME], None, None, "http://a.b"),
-        (Annotated[int, Meta(le=99), NAMED, AfterValidator(lambda v: v * 9)], "max", 891, 100),
-        (Annotated[int, Meta(le=5), NAMED, AfterValidator(str)], 4, "4", "max"),
         (Annotated[Annotated[int, AfterValidator(str)] | float, at.MaxLen(1)], 9, "9", 99),
         (
             Annotated[dt.datetime, at.Timezone(dt.UTC)],
@@ -125,28 +109,12 @@ IN_LONDON = NOON.replace(tzinfo=ZoneInfo("Europe/London"))
         ),
         (Annotated[float | list[float], Field(allow_inf_nan=False)], [1.0], [1.0], math.nan),
         (Annotated[np.ndarray, Field(allow_inf_nan=False)], [1.0], [1.0], [1.0, math.nan]),
-        (Annotated[int, Meta(le=5), NAMED], 4, 4, "max"),
         (Annotated[float, Meta(le=1e9), AfterValidator(lambda v: v - 9)], 9.0, 0.0, 1e9 + 1),
-        (Annotated[int, Meta(le=5), TEXT_UNCHECKED, AfterValidator(int)], "4", 4, "99"),
         (Annotated[str, Meta(min_length=2), AfterValidator(lambda s: s + "!")], "ab", "ab!", "a"),
         (Annotated[int, Meta(ge=0), AfterValidator(lambda i: [10, 20][i])], 1, 20, -1),
         (Annotated[str, Meta(max_length=3), AfterValidator(str.split)], "a", ["a"], "abcd"),
         (Annotated[int, Meta(ge=0), Meta(le=5), AfterValidator(lambda v: v - 10)], 5, -5, 7),
         (Annotated[AnyUrl | int, ONLY_HTTPS, SAME], 1, 1, "http://a.b"),
-        (Annotated[float, Meta(le=5), PlainValidator(lambda v: v * 2)], 4, 8, 6),
-        (Annotated[str, Meta(min_length=1), PlainValidator(str), STRIPPED], " a", "a", ""),
-        (
-            Annotated[Iterable[int], Meta(min_length=2), SPLIT, AfterValidator(list)],
-            "1,2",
-            [1, 2],
-            "10",
-        ),
-        (
-            Annotated[dt.datetime, at.Timezone(EAST), BeforeValidator(unchanged)],
-            f"{NOON}+02:00",
-            NOON.replace(tzinfo=EAST),
-            f"{NOON}Z",
-        ),
         (Annotated[dt.timedelta, Field(le="01:00:00")], 60, dt.timedelta(minutes=1), 7200),
     ],
 )
@@ -216,36 +184,57 @@ def test_broken_pattern_is_refused_at_the_start():
         signature_of(Annotated[str, StringConstraints(pattern="[a-", to_lower=True)])
 
 
-def test_one_calls_value_decides_nothing_for_the_next():
-    @tool
-    def limit(n: Annotated[int, AfterValidator(abs), WrapValidator(named_maximum), Meta(le=5)]):
-        return n
+@pytest.mark.parametrize(
+    "hint",
+    [
+        Annotated[str, Meta(min_length=2), TO_PATH],
+        Annotated[str, TO_PATH, Meta(min_length=2)],
+        Annotated[str, Meta(pattern="^[0-9]+$"), PlainValidator(int)],
+        Annotated[int, Meta(le=5), DOUBLED],
+        Annotated[str, Meta(min_length=1), STRIPPED],
+        Annotated[Iterable[int], AfterValidator(list), Meta(max_length=1)],
+        Annotated[str | int, AfterValidator(int), Meta(le=3)],
+        Annotated[str | int, AfterValidator(str), Meta(le=3)],
+        Annotated[int | None, AfterValidator(lambda v: v or 9), Meta(le=3)],
+        Annotated[str | None, EMPTY_IS_NONE, Meta(min_length=3)],
+        Annotated[bytes, SAME, Meta(max_length=2)],
+        Annotated[list[Annotated[int, Meta(ge=0)]], SAME, Meta(max_length=3)],
+        Annotated[int, SAME, Meta(le=5)],
+        Annotated[int, Meta(le=99), NAMED, AfterValidator(lambda v: v * 9)],
+        Annotated[int, Meta(le=5), NAMED, AfterValidator(str)],
+        Annotated[int, Meta(le=5), NAMED],
+        Annotated[int, Meta(le=5), TEXT_UNCHECKED, AfterValidator(int)],
+        Annotated[float, Meta(le=5), PlainValidator(lambda v: v * 2)],
+        Annotated[str, Meta(min_length=1), PlainValidator(str), STRIPPED],
+        Annotated[Iterable[int], Meta(min_length=2), SPLIT, AfterValidator(list)],
+        Annotated[dt.datetime, at.Timezone(EAST), BeforeValidator(unchanged)],
+        Annotated[int, Meta(le=5), WrapValidator(lambda v, h: min(h(v), 5))],
+        Annotated[int, Meta(ge=100), BeforeValidator(lambda v: v // 100)],
+        Annotated[int, AfterValidator(abs), NAMED, Meta(le=5)],
+        Annotated[int, Meta(ge=0, le=5), WrapValidator(minus_one_if_invalid)],
+        Annotated[str, Meta(min_length=1), StringConstraints(strip_whitespace=True)],
+    ],
+)
+def test_meta_that_cannot_test_the_input_of_the_validators_is_refused_at_the_start(hint):
+    with pytest.raises(DefinitionError, match="write pydantic's Field or AwareDatetime"):
+        signature_of(hint)
 
-    with Harness(limit) as tools:
-        for _ in range(2):
-            with pytest.raises(errors.InvalidArgumentsError, match="<= 5"):
-                tools.call("limit", n="max")
-            assert tools.call("limit", n=4) == 4
 
-
-def test_fallback_of_a_wrap_validator_is_for_the_type_check_and_not_for_a_meta():
-    hint = Annotated[int, Meta(ge=0, le=5), WrapValidator(minus_one_if_invalid)]
-    assert [take(hint, sent) for sent in (4, "a")] == [4, -1]
-    assert "<= 5" in str(refusal(hint, 9))
+def test_field_holds_at_its_place_among_validators():
+    hint = Annotated[int, Field(ge=0, le=5), WrapValidator(minus_one_if_invalid)]
+    assert [take(hint, sent) for sent in (4, "a", 9)] == [4, -1, -1]
+    assert refusal(Annotated[str, Field(min_length=1), STRIPPED], " ").path == "$.x"
 
 
 @pytest.mark.parametrize(
     ("hint", "sent"),
     [
-        (Annotated[int, Meta(le=5), WrapValidator(lambda v, h: min(h(v), 5))], 9),
         (Annotated[int, Meta(le=5), AfterValidator(lambda v: min(v, 5))], 9),
         (Annotated[str, Meta(max_length=3), AfterValidator(str.strip)], " ab "),
         (Annotated[str | None, Meta(min_length=1), EMPTY_IS_NONE], ""),
-        (Annotated[int, Meta(ge=100), BeforeValidator(lambda v: v // 100)], 400),
-        (Annotated[str, Meta(min_length=1), STRIPPED], " "),
     ],
 )
-def test_value_that_fits_only_as_sent_or_at_last_is_refused_as_in_pydantic(hint, sent):
+def test_value_that_fits_only_after_its_validator_is_refused(hint, sent):
     assert "Expected" in refusal(hint, sent).message
 
 

@@ -4,7 +4,7 @@ import dataclasses
 import datetime as dt
 import json
 import socket
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from typing import Annotated, Any, SupportsInt
 
 import annotated_types as at
@@ -152,13 +152,7 @@ def unchanged(value: Any) -> Any:
 
 @pytest.mark.parametrize(
     "beside",
-    [
-        pydantic.Field(pattern="(?=a)"),
-        pydantic.AfterValidator(unchanged),
-        pydantic.BeforeValidator(unchanged),
-        pydantic.PlainValidator(unchanged),
-        pydantic.StringConstraints(to_lower=True),
-    ],
+    [pydantic.Field(pattern="(?=a)"), pydantic.StringConstraints(to_lower=True)],
 )
 @pytest.mark.parametrize("order", [1, -1])
 def test_meta_holds_beside_what_only_pydantic_knows(beside: Any, order: int) -> None:
@@ -167,33 +161,33 @@ def test_meta_holds_beside_what_only_pydantic_knows(beside: Any, order: int) -> 
     assert "length <= 3" in refusal(hint, "aaaa").message
 
 
-def test_meta_tests_the_value_at_its_place_among_validators() -> None:
-    small, lower = msgspec.Meta(pattern="^[a-z]+$"), pydantic.AfterValidator(str.lower)
-    assert "matching regex" in refusal(Annotated[str, small, lower], "A1").message
-    assert take(Annotated[str, lower, small], "AB") == "ab"
-    assert "matching regex" in refusal(Annotated[str, lower, small], "A1").message
+def test_meta_tests_the_input_of_an_after_validator() -> None:
+    hint = Annotated[str, msgspec.Meta(pattern="^[0-9]+$"), pydantic.AfterValidator(int)]
+    assert take(hint, "12") == 12
+    assert "matching regex" in refusal(hint, "-1").message
 
 
-def test_meta_behind_a_validator_may_be_meant_for_the_value_as_sent() -> None:
-    share = Annotated[float, pydantic.AfterValidator(lambda v: v / 100), msgspec.Meta(ge=1)]
-    assert take(share, 50) == 0.5
-    assert ">= 1" in refusal(share, 0).message
-    digits = Annotated[str, pydantic.AfterValidator(int), msgspec.Meta(pattern="^[0-9]+$")]
-    assert take(digits, "12") == 12
-    assert "matching regex" in refusal(digits, "-1").message
-
-
-def test_meta_does_not_refuse_the_iterator_that_pydantic_makes() -> None:
-    hint = Annotated[Iterable[int], pydantic.BeforeValidator(unchanged), msgspec.Meta(max_length=3)]
-    assert list(take(hint, [1])) == [1]
+@pytest.mark.parametrize(
+    "parts",
+    [
+        (pydantic.AfterValidator(unchanged), msgspec.Meta(max_length=3)),
+        (pydantic.BeforeValidator(unchanged), msgspec.Meta(max_length=3)),
+        (pydantic.PlainValidator(unchanged), msgspec.Meta(max_length=3)),
+        (msgspec.Meta(max_length=3), pydantic.BeforeValidator(unchanged)),
+        (msgspec.Meta(max_length=3), pydantic.PlainValidator(unchanged)),
+        (msgspec.Meta(max_length=3), pydantic.EncodedBytes(encoder=pydantic.Base64Encoder)),
+        (msgspec.Meta(max_length=3), pydantic.SkipValidation()),
+    ],
+)
+def test_meta_in_another_place_among_validators_is_an_error_at_the_start(parts: Any) -> None:
+    with pytest.raises(DefinitionError, match="write pydantic's Field"):
+        signature_of(Annotated[(bytes, *parts)])
 
 
 def test_meta_changes_nothing_about_pydantics_constraints() -> None:
-    meta = msgspec.Meta(max_length=9)
-    name = Annotated[str, meta, pydantic.StringConstraints(strip_whitespace=True, min_length=1)]
-    assert "at least 1" in refusal(name, "   ").message
-    coded = Annotated[bytes, meta, pydantic.EncodedBytes(encoder=pydantic.Base64Encoder)]
-    assert take(coded, b"YWJj") == b"abc"
+    name = Annotated[str, msgspec.Meta(max_length=9), pydantic.Field(min_length=1, pattern="^a*$")]
+    assert take(name, "a") == "a"
+    assert all(refusal(name, wrong) for wrong in ("", "b", "a" * 10))
     small = Annotated[int, msgspec.Meta(ge=0), pydantic.Field(strict=True, lt=9)]
     assert schema_of(small)["exclusiveMaximum"] == 9
 
@@ -216,8 +210,6 @@ def test_value_of_another_type_does_not_pass_a_bound_behind_a_plain_validator(ki
     hint = Annotated[kind, pydantic.PlainValidator(unchanged), pydantic.Field(gt=10)]
     assert take(hint, 11) == 11
     assert "'gt'" in refusal(hint, "5").message
-    hint = Annotated[kind, pydantic.PlainValidator(unchanged), msgspec.Meta(gt=10)]
-    assert "> 10" in refusal(hint, "5").message
 
 
 @pytest.mark.parametrize("beside", [pydantic.AfterValidator, pydantic.BeforeValidator])

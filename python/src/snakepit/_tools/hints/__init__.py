@@ -53,9 +53,9 @@ from starting, since pydantic would share it.
 ``Annotated`` takes ``msgspec.Meta``, the classes of ``annotated_types``, and pydantic's constraints
 and validators. Each parameter is checked by itself, so a validator's ``info`` has no ``data``. A
 constraint on a union applies only to the types that it can test, and a bound on an array to each
-item. A constraint that can't be applied keeps the worker from starting.
-Beside a pydantic validator, a ``Meta`` may hold for the
-value before or after that validator. Write the constraint with ``Field`` to be strict.
+item. A constraint that can't be applied keeps the worker from starting. pydantic doesn't know
+``Meta`` or ``Timezone``, so they can only stand before an ``AfterValidator``, and test its input.
+Beside other validators, write ``Field`` or ``AwareDatetime``.
 
 A ``Field``'s default is checked only with ``validate_default``, and its factory may take the
 earlier arguments as a dict. With ``strict``, also in a model, an ``int`` refuses 21.0 and a

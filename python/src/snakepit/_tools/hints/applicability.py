@@ -80,10 +80,6 @@ class Applicability:
         """Raises HintError for a rule that can't test the type's sample, if it has one."""
         _try_on_sample(rules, self._base)
 
-    def has_type(self, value: object) -> bool:
-        """Reports whether a value has the class that the hint names, or one of a union's."""
-        return _is_instance(value, self._base)
-
     def passes_rule(self, rule: Rule, value: object, raised: Exception) -> bool:
         """Tells whether a value passes although the test of a rule has raised an exception."""
         return self._is_not_for(rule, value, raised) and (value is None or self._may_skip)
@@ -95,7 +91,7 @@ class Applicability:
             value: what the constraint got.
             raw: validators get the value as it was sent, and may pass it on without a type check.
         """
-        if _is_open(self._base) or (raw and not self.has_type(value)):
+        if _is_open(self._base) or (raw and not _is_instance(value, self._base)):
             return False
         return value is None or self._may_skip
 

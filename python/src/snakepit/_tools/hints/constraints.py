@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import inspect
 import sys
 from typing import TYPE_CHECKING, Annotated, Any, get_args
@@ -63,17 +62,12 @@ def read_extra(metadata: Iterable[Any], base: Node, ignore: Callable[[str], None
     return extra
 
 
-def passed_over_by_pydantic(item: object) -> bool:
-    """Reports whether a part of Annotated is a constraint that pydantic takes for a comment."""
-    known = imported("annotated_types")
-    return type(item) is msgspec.Meta or (known is not None and isinstance(item, known.Timezone))
-
-
 def has_passed_over(hint: object) -> bool:
     """Reports whether a hint has, at any depth, a limit that pydantic takes for a comment."""
     if type(hint) is msgspec.Meta:
         return any(getattr(hint, name) is not None for name in rules.FIELDS)
-    return passed_over_by_pydantic(hint) or any(map(has_passed_over, get_args(hint)))
+    is_zone = isinstance(hint, getattr(imported("annotated_types"), "Timezone", ()))
+    return is_zone or any(map(has_passed_over, get_args(hint)))
 
 
 def _flat(metadata: Iterable[Any]) -> Iterable[Any]:
@@ -157,8 +151,8 @@ class Constrained(Node):
         # A rule that msgspec can't check may be a predicate.
         self.user_code = any(rule.meta is None for rule in extra.rules)
         self._extra = extra
-        self.applicability = Applicability(base)
-        self.applicability.check_on_sample(extra.rules)
+        self._applicability = Applicability(base)
+        self._applicability.check_on_sample(extra.rules)
 
     @override
     def parts(self) -> Iterable[Node]:
@@ -197,21 +191,13 @@ class Constrained(Node):
                 if type(holds) is not bool:  # an array has been tested item by item, for example
                     holds = bool(holds.all() if hasattr(holds, "all") else holds)
             except Exception as e:  # noqa: BLE001  tests are the tool's code
-                holds = self.applicability.passes_rule(rule, made, e)
+                holds = self._applicability.passes_rule(rule, made, e)
                 raised = f"; the test has raised {type(e).__name__}" if rule.is_own_code else ""
             if not holds:
                 name = self.name.removesuffix(" | null")
                 msg = f"Expected `{name}` {rule.says}{raised}"
                 raise Misfit(msg)
         return made
-
-    def can_test(self, made: Any) -> bool:
-        """Reports whether at least one of the rules can be applied to a value."""
-        for rule in self._extra.rules:
-            with contextlib.suppress(TypeError, AttributeError, ArithmeticError):
-                rule.holds(made)
-                return True
-        return False
 
     @override
     def holds(self, value: object) -> bool:

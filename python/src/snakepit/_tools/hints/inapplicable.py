@@ -45,7 +45,7 @@ def validator_of(adapter: Any, base: Node, *, raw: bool) -> Any:
         return core.SchemaValidator(schema, {"regex_engine": "python-re"})
 
 
-def type_error(text: str) -> Exception:
+def _type_error(text: str) -> Exception:
     """Makes the error with which a validator refuses a value for its type."""
     make = sys.modules["pydantic_core"].PydanticCustomError
     error: Exception = make("constraint_type", "{text}", {"text": text})
@@ -90,7 +90,7 @@ def _guarded(constraint: Callable[..., Any], may_pass: Callable[[Any], bool]) ->
             if not tests_finite and "apply constraint" not in str(e):
                 raise
             if not may_pass(value):
-                raise type_error(str(e)) from None
+                raise _type_error(str(e)) from None
             return value
 
     return check

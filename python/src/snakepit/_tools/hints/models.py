@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import datetime as dt
 import functools
 import operator
 import sys
-from typing import TYPE_CHECKING, Annotated, Any, Final, get_args, get_origin
+from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 from typing_extensions import override
 
@@ -490,32 +489,13 @@ def _has_validator(hint: Any) -> bool:
     return is_validator or any(map(_has_validator, get_args(hint)))
 
 
-def accepted_metadata(inner: Any, metadata: Iterable[Any]) -> list[Any]:
-    """Gives the parts of an Annotated hint without the constraints that pydantic refuses for it.
-
-    Raises:
-        HintError: pydantic refuses a validator.
-    """
-    kept: list[Any] = []
-    left = list(metadata)
-    while left:
-        item = left.pop(0)
-        try:
-            _adapter(Annotated[(inner, *kept, item)])
-        except HintError:
-            if type(item).__name__.endswith("Validator"):
-                raise
-            left[:0] = _parts_of(item)
-        else:
-            kept.append(item)
-    return kept
-
-
-def _parts_of(constraint: Any) -> list[Any]:
-    """Gives the constraints of a Field, or those of a StringConstraints beside its pattern."""
-    if type(constraint).__name__ == "StringConstraints" and constraint.pattern is not None:
-        return [dataclasses.replace(constraint, pattern=None)]
-    return list(getattr(constraint, "metadata", ()))
+def accepts(hint: Any) -> bool:
+    """Reports whether pydantic can check a hint."""
+    try:
+        _adapter(hint)
+    except HintError:
+        return False
+    return True
 
 
 _CONFIGS: Final = (

@@ -28,7 +28,6 @@ from snakepit._tools.hints import (
     initializers,
     markers,
     media,
-    metatest,
     models,
     records,
     tensors,
@@ -164,7 +163,7 @@ class Reader:
             base = base.in_order()
         extra = constraints.read_extra(metadata, base, self.unchecked.append)
         if extra.pydantic:
-            metadata = self._for_pydantic(metadata, base)
+            base = self._with_own_limits(inner, metadata, base)
             if any(map(models.takes_raw, metadata)):
                 inside = [node.hint for node in reachable(base)]
                 self._note_passed_over([inner, *inside], f"this `{base.name}`")
@@ -172,7 +171,7 @@ class Reader:
                 return _validated(inner, metadata, base)
             except HintError as e:
                 self.unchecked.append(str(e))
-            if kept := models.accepted_metadata(inner, metadata):
+            if kept := list(filter(models.is_serializer, metadata)):  # they may mask a result
                 return _validated(inner, kept, base)
         return constraints.Constrained(hint, base, extra) if extra != constraints.Extra() else base
 
@@ -184,19 +183,22 @@ class Reader:
                 "inside it; write pydantic's Field or AwareDatetime instead"
             )
 
-    def _for_pydantic(self, metadata: list[Any], base: Node) -> list[Any]:
-        """Adds a validator for each constraint that pydantic passes over."""
-        for constraint in list(filter(constraints.passed_over_by_pydantic, metadata)):
-            extra = constraints.read_extra([constraint], base, lambda _: None)  # it's noted
-            if not extra.rules or "pydantic" not in sys.modules:
-                continue
-            try:
-                rules = constraints.Constrained(base.hint, base, extra)
-            except HintError as e:
-                self.unchecked.append(str(e))
-            else:
-                metadata = metatest.with_test(metadata, constraint, rules)
-        return metadata
+    def _with_own_limits(self, inner: Any, metadata: list[Any], base: Node) -> Node:
+        """Gives the type the constraints that pydantic passes over, to be checked before it."""
+        limits = list(filter(constraints.has_passed_over, metadata))
+        if not limits:
+            return base
+        last = max(i for i, part in enumerate(metadata) if part is limits[-1])
+        is_first = not any(map(_is_validator, metadata[:last]))
+        if not is_first or any(map(_checks_another_value, metadata)):
+            self._note_passed_over(limits, f"this `{base.name}`")
+            return base
+        extra = constraints.read_extra(limits, base, lambda _: None)  # it's noted
+        try:
+            return constraints.Constrained(Annotated[(inner, *limits)], base, extra)
+        except HintError as e:
+            self.unchecked.append(str(e))
+            return base
 
     def _union(self, hint: Any) -> Node:
         options = [a for a in get_args(hint) if a is not msgspec.UnsetType]
@@ -343,6 +345,16 @@ def _target_of(hint: Any) -> Any:
     return fields.substitute(value, dict(zip(parameters, get_args(hint), strict=False)))
 
 
+def _is_validator(part: object) -> bool:
+    return type(part).__name__.endswith("Validator")
+
+
+def _checks_another_value(part: object) -> bool:
+    """Reports whether a part of Annotated has pydantic check another value than the type makes."""
+    strips = bool(getattr(part, "strip_whitespace", None))
+    return strips or models.takes_raw(part) or markers.decides_type(part)
+
+
 def _is_for_urls(constraint: object) -> bool:
     return type(constraint).__name__ == "UrlConstraints"
 
@@ -351,7 +363,7 @@ def _options_for_urls(union: Any, metadata: list[Any]) -> list[Any]:
     """Gives the options of a union for which pydantic takes the UrlConstraints of its metadata."""
     for_urls = list(filter(_is_for_urls, metadata))
     present = [o for o in get_args(union) if o not in (type(None), msgspec.UnsetType)]
-    return [o for o in present if models.accepted_metadata(o, for_urls)]
+    return [o for o in present if for_urls and models.accepts(Annotated[(o, *for_urls)])]
 
 
 def _with_url_constraints_inside(union: Any, metadata: list[Any]) -> Any:
