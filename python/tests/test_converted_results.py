@@ -327,3 +327,17 @@ def test_multi_value_dict_gives_one_value_where_that_is_declared():
             return [(key, values[0]) for key, values in self.lists()]
 
     assert sent(dict[str, str], Multi(a=["x", "y"]), declared=True) == {"a": "x"}
+
+
+@pytest.mark.parametrize(
+    ("hint", "value", "expected"),
+    [
+        (list[float], SERIES, [1.0]),
+        (dict[str, float], {"b": Decimal("1.5")}, {"b": 1.5}),
+        (Report, {"values": SERIES, "b": 1, "c": 1, "d": 1}, {"values": [1.0]}),
+        (list[int | None], [math.nan], [None]),
+        (None, pd.NA, None),
+    ],
+)
+def test_option_beside_a_model_is_converted_too(hint, value, expected):
+    assert repr(sent(Plain | hint, value, declared=True)) == repr(expected)

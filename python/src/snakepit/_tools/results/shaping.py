@@ -17,10 +17,12 @@ from snakepit._tools.hints.models import Validated
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.unions import OneOf
 from snakepit._tools.results import dropped, sources
+from snakepit._tools.results.conforming import conformed
 from snakepit._tools.results.containers import items_of
 from snakepit._tools.results.declared import Declared, is_unset
 from snakepit._tools.results.dumper import Dumper
 from snakepit._tools.results.fitting import Fitting, source_for
+from snakepit._tools.results.forms import takes_gap
 from snakepit._values import Marker
 from snakepit._values.codes import MAX_DEPTH
 from snakepit._values.exact import TOO_DEEP
@@ -49,6 +51,9 @@ class Plan:
             for n in _inside(root)
             if isinstance(n, Validated) and n.serializes
         }
+        unions = (n for n in _inside(root) if isinstance(n, OneOf))
+        self.with_models = {id(n) for n in unions if any(id(p) in self.dumpers for p in _inside(n))}
+        """The unions whose option the check can't know, since it leaves models to their dumpers."""
 
     def _is_flat(self, node: Declared) -> bool:
         if node.tag or node.omitted_if or node.aliases:
@@ -137,7 +142,8 @@ class Shaping:
 
     def _option(self, node: OneOf, value: Any) -> Any:
         options = [o for o in node.options if o.name != "null"]
-        if value is None and len(options) < len(node.options):
+        is_none = value is None or (sources.is_gap(value) and takes_gap(node))
+        if is_none and len(options) < len(node.options):
             return None
         if len(options) == 1:
             return self.shape(options[0], value)
@@ -146,15 +152,16 @@ class Shaping:
             with contextlib.suppress(Misfit, RecursionError):
                 own = self._fitting.nearest(node, value)[1]
         if own is not None:
+            if id(node) in self._plan.with_models and id(own) not in self._plan.dumpers:
+                with contextlib.suppress(Misfit, RecursionError):
+                    value = _converted(own, value)
             return self.shape(own, value)
         if sources.has_no_fields(value):
             return value
         for option in options:  # a field may fit only by a conversion
-            if id(option) not in self._plan.declaring:
-                continue
-            with contextlib.suppress(Misfit):
-                Fitting(is_check=True, is_dumped=True).distance(option, value)
-                return self.shape(option, value)
+            if id(option) in self._plan.declaring:
+                with contextlib.suppress(Misfit):
+                    return self.shape(option, _converted(option, value))
         raise Misfit("it fits no option of its union")
 
     def _record(self, node: Declared, value: Any) -> dict[str, Any]:
@@ -208,6 +215,13 @@ class Shaping:
             except Misfit as e:
                 raise e.in_item(i) from None
         return shaped
+
+
+def _converted(option: Node, value: Any) -> Any:
+    """Checks a value against one option of a union, and gives it that option's types."""
+    fitting = Fitting(is_check=True, is_dumped=True)
+    fitting.distance(option, value)
+    return conformed(option, value, fitting) if fitting.needs_conversion else value
 
 
 def _option_by_class(options: list[Node], value: object) -> Node | None:
