@@ -176,6 +176,9 @@ fmt: need-go tools $(VENV)/.lint ## Rewrite what a formatter can
 # The generator is older than the packages in .venv, so it has an environment of its own.
 GENERATOR := $(BIN)/generator
 GENERATOR_PYTHONS := '3.11 3.12'
+# Python gets only the wire code that the SDK imports: stubs and messages of the first files, and messages of the others.
+SDK_SERVICES := $(patsubst %,proto/snakepit/v1/%.proto,host worker) proto/snakepit/goplugin/*.proto
+SDK_MESSAGES := $(patsubst %,proto/snakepit/v1/%.proto,debug deploy error lane mux policy)
 
 $(GENERATOR)/.ready: python/requirements-generator.txt
 	@.ci/step "making the environment of the generator" .ci/python venv $(@D) $(GENERATOR_PYTHONS)
@@ -186,8 +189,8 @@ $(GENERATOR)/.ready: python/requirements-generator.txt
 generate: tools-proto $(GENERATOR)/.ready ## Regenerate the wire code of both languages
 	packaging/version
 	cd proto && buf generate
-	$(GENERATOR)/bin/python -m grpc_tools.protoc -I proto --python_out=python/src --pyi_out=python/src --grpc_python_out=python/src \
-	  proto/snakepit/v1/*.proto proto/snakepit/goplugin/*.proto
+	$(GENERATOR)/bin/python -m grpc_tools.protoc -I proto --python_out=python/src --pyi_out=python/src $(SDK_SERVICES) $(SDK_MESSAGES)
+	$(GENERATOR)/bin/python -m grpc_tools.protoc -I proto --grpc_python_out=python/src $(SDK_SERVICES)
 	cd examples/kv && $(GENERATOR)/bin/python -m grpc_tools.protoc -I . --python_out=. --pyi_out=. --grpc_python_out=. \
 	  --go_out=kvpb --go_opt=paths=source_relative --go-grpc_out=kvpb --go-grpc_opt=paths=source_relative kv.proto
 
