@@ -153,7 +153,7 @@ func (j *Job) Retry(ctx context.Context) error {
 func (j *Job) ask(ctx context.Context, request jobwire.Request, opts ...CallOption) error {
 	var answer jobwire.Job
 	if err := j.caller.Call(ctx, jobwire.Tool, request, &answer, opts...); err != nil {
-		return jobwire.ExplainOldHost(err)
+		return err
 	}
 	*j = *jobOf(answer, j.caller)
 	return nil

@@ -35,7 +35,7 @@ func Jobs(ctx context.Context, c Caller, filter JobFilter) iter.Seq2[*Job, error
 		for {
 			var page jobwire.Page
 			if err := c.Call(ctx, jobwire.Tool, request, &page); err != nil {
-				yield(nil, jobwire.ExplainOldHost(err))
+				yield(nil, err)
 				return
 			}
 			for _, j := range page.Jobs {
@@ -66,5 +66,5 @@ func RetryJobs(ctx context.Context, c Caller, filter JobFilter) (int, error) {
 func changeJobs(ctx context.Context, c Caller, request jobwire.Request) (int, error) {
 	var count jobwire.Count
 	err := c.Call(ctx, jobwire.Tool, request, &count)
-	return int(count.Jobs), jobwire.ExplainOldHost(err)
+	return int(count.Jobs), err
 }

@@ -30,7 +30,7 @@ type JobAttempt struct {
 func (j *Job) Record(ctx context.Context) (*JobRecord, error) {
 	var answer jobwire.Record
 	if err := j.caller.Call(ctx, jobwire.Tool, jobwire.Request{Op: jobwire.Read, ID: j.ID}, &answer); err != nil {
-		return nil, jobwire.ExplainOldHost(err)
+		return nil, err
 	}
 	*j = *jobOf(answer.Job, j.caller)
 	record := &JobRecord{Needs: answer.Needs, args: answer.Args}

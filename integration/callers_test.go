@@ -27,7 +27,7 @@ func TestPythonCallersOfTheInterpreter(t *testing.T) {
 func TestPythonCallersWithHostsOfTheirOwn(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	tree, err := release.All()[1].Tree(t.Context(), program.Root(t)) // e02d026, which came before the Python client
+	tree, err := release.Newest().Tree(t.Context(), program.Root(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -118,7 +118,7 @@ func stepOf(stack []errdefs.Frame) string {
 	for _, f := range stack {
 		file := path.Base(path.Dir(f.File)) + "/" + path.Base(f.File)
 		switch file + " " + f.Function {
-		case "snakepit/_adapter.py setup", "snakepit/_toolbox.py setup": // an older SDK has it in _toolbox.py
+		case "snakepit/_adapter.py setup":
 			return "it was in the adapter's setup"
 		case "snakepit/_adapter.py collect":
 			return "it was making an instance of the adapter's class"

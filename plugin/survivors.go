@@ -303,7 +303,7 @@ func (outdatedError) Error() string {
 func (outdatedError) IsOutdated() bool { return true }
 
 func (s *startup) reattach(ctx context.Context, rec ledger.Record, serve driver.ToolServer) (driver.Worker, error) {
-	if !adaptercode.MatchesDigest(s.spec, rec.Fingerprint) {
+	if rec.Fingerprint != adaptercode.Digest(s.spec) {
 		return nil, outdatedError{}
 	}
 	addr, err := rec.Reattach.Addr()

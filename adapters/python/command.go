@@ -31,9 +31,6 @@ const bootstrap = `import sys;"" in sys.path and sys.path.append(sys.path.pop(sy
 	`import os,runpy,importlib.util as u;s=u.find_spec("snakepit");f=s and s.origin or sys.exit("snakepit: the Python SDK isn't installed for "+sys.executable);` +
 	`w=f.replace("__init__","_worker");w!=f and os.path.exists(w)>=os.path.exists(f) or sys.exit("snakepit: %s hides the Python SDK"%f);` + run
 
-// formerBootstrap is that of versions whose workers ran in an empty folder.
-const formerBootstrap = versionCheck + `import runpy;` + run
-
 // versionCheck comes before the SDK is imported. So it must be valid in every version of Python.
 const versionCheck = `import sys;sys.version_info>=(3,11) or sys.exit("snakepit: Python %s at %s is too old: 3.11 or newer is needed"%(sys.version.split()[0],sys.executable));`
 
@@ -54,21 +51,16 @@ func (t Target) Command() (driver.Command, error) {
 	if err != nil {
 		return driver.Command{}, err
 	}
-	inherited := os.Getenv("PYTHONPATH")
+	path := joinPath(dir, absolutePath(os.Getenv("PYTHONPATH")))
 	return driver.Command{
 		Path:    python.path,
 		Args:    []string{"-c", bootstrap, target},
-		Env:     variables(joinPath(dir, absolutePath(inherited))),
+		Env:     []string{"PYTHONPATH=" + path, "PYTHONUNBUFFERED=1"},
 		Adapter: t.Adapter,
 		Sources: sources(target, dir),
 		Hints:   python.hints(dir),
-		Former: &driver.Command{
-			Path: python.path, Args: []string{"-c", formerBootstrap, target}, Env: variables(joinPath(dir, inherited)),
-		},
 	}, nil
 }
-
-func variables(path string) []string { return []string{"PYTHONPATH=" + path, "PYTHONUNBUFFERED=1"} }
 
 // absolutePath is PYTHONPATH for a process in another folder. An empty entry stands for the folder
 // of the process, where workers never had modules.

@@ -60,7 +60,8 @@ func (c *Client) call(ctx context.Context, tool string, args arguments, o snakep
 	if err := checkTime(ctx, request); err != nil {
 		return nil, err
 	}
-	r, err := c.newRequest(tool, args, o)
+	r := c.newRequest(tool, args, o)
+	var err error
 	for err == nil {
 		var result []byte
 		result, err = c.callOnce(request, r)
@@ -131,7 +132,8 @@ func (c *Client) StreamRaw(ctx context.Context, tool string, args Payload, opts 
 			yield(nil, err)
 			return
 		}
-		r, err := c.newRequest(tool, arguments{Payload: args}, o)
+		r := c.newRequest(tool, arguments{Payload: args}, o)
+		var err error
 		for err == nil {
 			if err = c.streamOnce(request, r, yield); err == nil {
 				return

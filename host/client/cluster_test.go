@@ -120,11 +120,13 @@ func TestStatusOfAClusterIsWhatAllItsNodesSay(t *testing.T) {
 	b.view.Applied, b.view.Nodes[1].Version = 9, "1.0"
 	a := &fakeNode{view: three("a")}
 	c := startWith(t, rpc.Config{Cluster: a.parts()}, echo()).dial(t)
-	older := peer(t, func(grpc.ServiceRegistrar) {}) // knows nothing of the question
+	third := &fakeNode{view: three("c")}
+	other := peer(t, func(r grpc.ServiceRegistrar) { rpc.RegisterClusterView(r, third) })
 	a.others = map[string]grpc.ClientConnInterface{
-		"b": peer(t, func(r grpc.ServiceRegistrar) { rpc.RegisterClusterView(r, b) }), "c": older,
+		"b": peer(t, func(r grpc.ServiceRegistrar) { rpc.RegisterClusterView(r, b) }), "c": other,
 	}
-	b.others = map[string]grpc.ClientConnInterface{"a": older, "c": older}
+	b.others = map[string]grpc.ClientConnInterface{"a": other, "c": other}
+	third.others = map[string]grpc.ClientConnInterface{"a": other, "b": other}
 	w, err := c.ClusterStatus(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -19,17 +19,14 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// olderHost has no CopySession.
-type olderHost struct {
+// lostHost fails a copy as a connection does that breaks.
+type lostHost struct {
 	snakepitv1.UnimplementedHostServer
 }
 
-func (olderHost) Status(context.Context, *snakepitv1.StatusRequest) (*snakepitv1.StatusResponse, error) {
+func (lostHost) Status(context.Context, *snakepitv1.StatusRequest) (*snakepitv1.StatusResponse, error) {
 	return &snakepitv1.StatusResponse{State: "ready"}, nil
 }
-
-// lostHost fails a copy as a connection does that breaks.
-type lostHost struct{ olderHost }
 
 func (lostHost) CopySession(context.Context, *snakepitv1.CopySessionRequest) (*snakepitv1.CopySessionResponse, error) {
 	return nil, status.Error(codes.Unavailable, "connection reset")
@@ -62,9 +59,6 @@ func copyOn(t *testing.T, h snakepitv1.HostServer) *errdefs.Error {
 }
 
 func TestFailedCopySaysWhetherItMayExist(t *testing.T) {
-	if e := copyOn(t, olderHost{}); e.Reason != errdefs.Unimplemented || e.MayHaveRun || !strings.Contains(e.Message, "version") {
-		t.Errorf("an older host: %+v", e)
-	}
 	if e := copyOn(t, lostHost{}); e.Reason != errdefs.HostUnreachable || !e.MayHaveRun {
 		t.Errorf("a lost host: %+v", e)
 	}

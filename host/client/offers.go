@@ -107,15 +107,9 @@ func (t *offers) drop(o *offer) {
 func (t *offers) withdraw(name string) (<-chan struct{}, error) {
 	t.mu.Lock()
 	o, stream := t.byName[name], t.stream
-	switch {
-	case o == nil:
+	if o == nil {
 		t.mu.Unlock()
 		return nil, errdefs.New(errdefs.ToolNotFound, "this client offers no tool %q", name)
-	case stream != nil && o.taken && !stream.withdraws:
-		t.mu.Unlock()
-		e := errdefs.New(errdefs.Unimplemented, "the host's version can't take back the tool %s alone", name)
-		e.Hint = "close this client to take back all its tools, or upgrade the host"
-		return nil, e
 	}
 	delete(t.byName, name)
 	t.mu.Unlock()

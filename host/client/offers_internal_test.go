@@ -18,8 +18,6 @@ import (
 
 // fakeHost takes offers in memory.
 type fakeHost struct {
-	older bool // it can't take back single tools
-
 	mu      sync.Mutex // guards all below
 	away    error      // of the next streams
 	refusal error      // of the next offers
@@ -82,16 +80,14 @@ func (s *fakeStream) Send(r *snakepitv1.ServeRequest) error {
 	case s.ctx.Err() != nil:
 		return io.EOF
 	case r.GetWithdraw() != "":
-		if !s.host.older {
-			s.out <- &snakepitv1.ServeResponse{Kind: &snakepitv1.ServeResponse_Withdrawn{Withdrawn: r.GetWithdraw()}}
-		}
+		s.out <- &snakepitv1.ServeResponse{Kind: &snakepitv1.ServeResponse_Withdrawn{Withdrawn: r.GetWithdraw()}}
 	case s.host.mute:
 	case s.host.refusal != nil:
 		refused := &snakepitv1.OfferRefused{Name: name, Error: errdefs.ToProto(s.host.refusal)}
-		s.out <- &snakepitv1.ServeResponse{Kind: &snakepitv1.ServeResponse_Refused{Refused: refused}, Withdraws: !s.host.older}
+		s.out <- &snakepitv1.ServeResponse{Kind: &snakepitv1.ServeResponse_Refused{Refused: refused}}
 	default:
 		s.host.tools[name]++
-		s.out <- &snakepitv1.ServeResponse{Kind: &snakepitv1.ServeResponse_Offered{Offered: name}, Withdraws: !s.host.older}
+		s.out <- &snakepitv1.ServeResponse{Kind: &snakepitv1.ServeResponse_Offered{Offered: name}}
 	}
 	return nil
 }
@@ -210,20 +206,6 @@ func TestOfferThatIsGivenUpFreesItsName(t *testing.T) {
 		time.Sleep(maxOfferWait)
 		if err := c.Offer(t.Context(), hostTool("late")); err != nil {
 			t.Errorf("the second offer: %v", err)
-		}
-	})
-}
-
-func TestOlderHostCannotTakeBackOneTool(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := offering(t, &fakeHost{older: true})
-		defer func() { _ = c.Close() }()
-		if err := snakepit.Withdraw(t.Context(), c, "price"); errdefs.ReasonOf(err) != errdefs.Unimplemented {
-			t.Errorf("%v", err)
-		}
-		if err := c.Offer(t.Context(), hostTool("price")); errdefs.ReasonOf(err) != errdefs.Exists {
-			t.Errorf("it isn't offered any more: %v", err)
 		}
 	})
 }

@@ -19,7 +19,6 @@ import (
 
 // callIDs holds what a client has learned about call ids at Dial, and makes new ids.
 type callIDs struct {
-	known     bool          // the host takes ids
 	wait      time.Duration // how long a call waits for the next host; zero: calls end with their host
 	inCluster bool
 	prefix    string
@@ -27,7 +26,6 @@ type callIDs struct {
 }
 
 func (ids *callIDs) learn(st *snakepitv1.StatusResponse) {
-	ids.known = st.GetCallIds()
 	ids.wait = errdefs.Duration(st.GetResumeWaitUs())
 	ids.inCluster = st.GetIsNode()
 	ids.prefix = rand.Text()[:16] + "-"
@@ -42,8 +40,7 @@ func (ids *callIDs) mayResume(o snakepit.CallOptions) bool {
 }
 
 // callRequest is one call, which may take several requests. After the loss of its host, the next
-// request asks for the call by its id. It does so with a tool that older hosts don't have, so the call
-// never runs twice.
+// request asks for the call by its id. That request runs nothing, so the call never runs twice.
 type callRequest struct {
 	snakepit.CallOptions
 	calls.Resumer
@@ -57,11 +54,8 @@ type callRequest struct {
 	run       uint64 // the run that has given them; zero: not known
 }
 
-func (c *Client) newRequest(tool string, args arguments, o snakepit.CallOptions) (*callRequest, error) {
+func (c *Client) newRequest(tool string, args arguments, o snakepit.CallOptions) *callRequest {
 	r := &callRequest{CallOptions: o, client: c, tool: tool, args: args, id: o.CallID}
-	if r.id != "" && !c.ids.known {
-		return nil, errdefs.New(errdefs.Unimplemented, "the host is of a version that knows no ids of calls")
-	}
 	r.resumable = c.ids.mayResume(o)
 	if r.resumable {
 		r.Sent = time.Now()
@@ -70,7 +64,7 @@ func (c *Client) newRequest(tool string, args arguments, o snakepit.CallOptions)
 			r.id = c.ids.prefix + string(strconv.AppendUint(digits[:0], c.ids.last.Add(1), 10))
 		}
 	}
-	return r, nil
+	return r
 }
 
 // invocation describes the next request, which ctx bounds.

@@ -26,7 +26,6 @@ type toolStream struct {
 	asked     map[string][]*offer        // the host hasn't answered these offers yet
 	returning map[string][]chan struct{} // closed when the host has taken back the tool
 	answered  bool                       // the host has answered an offer
-	withdraws bool                       // the host can take back single tools
 	err       error                      // why the stream ended
 
 	mu      sync.Mutex // guards running
@@ -64,9 +63,9 @@ func (s *toolStream) handle(ctx context.Context, r *snakepitv1.ServeResponse) {
 	case *snakepitv1.ServeResponse_Cancel:
 		s.cancel(k.Cancel)
 	case *snakepitv1.ServeResponse_Offered:
-		s.settleOffer(ctx, k.Offered, r.GetWithdraws(), nil)
+		s.settleOffer(ctx, k.Offered, nil)
 	case *snakepitv1.ServeResponse_Refused:
-		s.settleOffer(ctx, k.Refused.GetName(), r.GetWithdraws(), errdefs.FromProto(k.Refused.GetError()))
+		s.settleOffer(ctx, k.Refused.GetName(), errdefs.FromProto(k.Refused.GetError()))
 	case *snakepitv1.ServeResponse_Withdrawn:
 		s.settleWithdrawal(k.Withdrawn)
 	}
@@ -119,8 +118,8 @@ func (s *toolStream) offer(o *offer) {
 
 // settleOffer takes the host's answer to an offer. A tool that a host had taken before
 // is offered again: its name may still belong to a connection that is dead.
-func (s *toolStream) settleOffer(ctx context.Context, name string, withdraws bool, refusal *errdefs.Error) {
-	o := s.nextAsked(name, withdraws)
+func (s *toolStream) settleOffer(ctx context.Context, name string, refusal *errdefs.Error) {
+	o := s.nextAsked(name)
 	if o == nil {
 		return // the host has answered what it wasn't asked
 	}
@@ -138,11 +137,10 @@ func (s *toolStream) settleOffer(ctx context.Context, name string, withdraws boo
 }
 
 // nextAsked takes the oldest offer of a name that the host hasn't answered; nil: none.
-func (s *toolStream) nextAsked(name string, withdraws bool) *offer {
+func (s *toolStream) nextAsked(name string) *offer {
 	s.offers.mu.Lock()
 	defer s.offers.mu.Unlock()
 	s.answered = true
-	s.withdraws = withdraws
 	asked := s.asked[name]
 	switch len(asked) {
 	case 0:

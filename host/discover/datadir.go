@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 
 	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/userfile"
 )
 
 // Place is where a host keeps its state.
@@ -40,7 +39,7 @@ func BaseDir(c *config.Config, dataDir string, getenv func(string) string) (stri
 		if err != nil {
 			return "", fmt.Errorf("data directory %s: %w", named, err)
 		}
-		return StateDir(dir, userfile.Home(getenv), ".", c.Folder()), nil
+		return dir, nil
 	}
 	if state := getenv("XDG_STATE_HOME"); filepath.IsAbs(state) {
 		return filepath.Join(state, "snakepit"), nil

@@ -26,7 +26,7 @@ type Record struct {
 
 	// Start, Boot and PIDNamespace say which process PID means: the start time as in
 	// proc(5), the run of the kernel, and the namespace that counts the pid. They are empty
-	// off Linux, and in records of earlier versions.
+	// off Linux.
 	Start        uint64 `json:"start,omitempty"`
 	Boot         string `json:"boot,omitempty"`
 	PIDNamespace string `json:"pid_namespace,omitempty"`

@@ -44,9 +44,6 @@ type Command struct {
 	Sources []string
 	// Hints explain the errors of workers that can't start.
 	Hints []Hint
-	// Former is how earlier versions started the same worker; nil: they started none like it.
-	// A worker that such a version has left is kept.
-	Former *Command
 }
 
 // Hint says what to do about a failed start.

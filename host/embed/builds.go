@@ -5,7 +5,6 @@ import (
 	"io"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/snakepit-go/snakepit/adapters/python/environment"
 	"github.com/snakepit-go/snakepit/host/internal/datadir"
@@ -30,16 +29,13 @@ func buildAtStart(ctx context.Context, cfg Config, set settings) (settings, erro
 	if len(cfg.Inherit) == 0 {
 		return withEnvironments(ctx, cfg, set)
 	}
+	if err := checkPredecessor(cfg, set); err != nil {
+		return set, err
+	}
 	building, cancel := context.WithCancel(ctx)
 	defer cancel()
-	predecessor := upgrade.Predecessor{Files: cfg.Inherit, Started: time.Now(), Gone: cancel}
-	building = envbuilder.WithObserver(building, func(pool string) (ended func()) {
-		if predecessorAwaitsBuilds(cfg, set) {
-			return predecessor.AnnounceBuild(pool)
-		}
-		_, _ = io.WriteString(cfg.progress(), impatientPredecessor) // progress may be lost
-		return predecessor.ExplainTimeout()
-	})
+	predecessor := upgrade.Predecessor{Files: cfg.Inherit, Gone: cancel}
+	building = envbuilder.WithObserver(building, predecessor.AnnounceBuild)
 	set, err := withEnvironments(building, cfg, set)
 	if building.Err() != nil && ctx.Err() == nil {
 		return set, errdefs.New(errdefs.StartFailed, "the old process is gone: the build of the environment was ended")
@@ -47,12 +43,15 @@ func buildAtStart(ctx context.Context, cfg Config, set settings) (settings, erro
 	return set, err
 }
 
-const impatientPredecessor = "the running host waits at most 30 s for this build: if it gives up, run `snakepit setup`, and upgrade again\n"
-
-// predecessorAwaitsBuilds asks the host.json of the data directory that cfg names.
-func predecessorAwaitsBuilds(cfg Config, set settings) bool {
+// checkPredecessor refuses a running host that doesn't speak this program's protocol of upgrades. That host then goes on.
+func checkPredecessor(cfg Config, set settings) error {
 	dir, err := set.dataDir(cfg)
-	return err == nil && datadir.AwaitsBuilds(dir)
+	if err != nil || !datadir.IsTooOld(dir) {
+		return err
+	}
+	e := errdefs.New(errdefs.VersionMismatch, "the running host is too old to hand over to this program")
+	e.Hint = "upgrade it to version 1.1 first, or stop it and start this program"
+	return e
 }
 
 // runningBuilds are the builds that a running host waits for: those of a reload of its

@@ -146,7 +146,7 @@ func (s *settings) warnOfEnvironment(cfg Config, pool, text string) {
 
 func runIn(cmd *driver.Command, env environment.Environment) {
 	if env.Dir != "" {
-		cmd.Path, cmd.Former, cmd.Hints = venv.Interpreter(env.Dir), nil, nil
+		cmd.Path, cmd.Hints = venv.Interpreter(env.Dir), nil
 	}
 }
 

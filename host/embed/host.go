@@ -28,7 +28,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/logging"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/telemetry"
-	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/host/web"
 	"github.com/snakepit-go/snakepit/internal/bucket"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
@@ -258,7 +257,6 @@ func (s *settings) dataDir(cfg Config) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	base = StateDir(base, userfile.Home(os.Getenv), ".", s.loaded.Folder())
 	return InstanceDir(base, cmp.Or(cfg.Instance, s.host.Instance))
 }
 

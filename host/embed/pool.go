@@ -173,16 +173,9 @@ func commandOf(p config.Pool, folder string) (driver.Command, error) {
 // withKnobs gives an adapter's command the variables and the working folder that a pool's knobs ask for.
 func withKnobs(cmd driver.Command, p config.Pool, folder string, besideAdapter bool) (_ driver.Command, err error) {
 	cmd.Adapter = safetext.HideCredentials(cmd.Adapter) // Statuses and errors show it, and an exec: adapter has arguments.
-	if cmd.Former == nil {
-		former := cmd
-		cmd.Former = &former
-	}
-	cmd.Env, cmd.Former.Env = withVariables(cmd.Env, p.Settings.Env), withVariables(cmd.Former.Env, p.Settings.Env)
+	cmd.Env = withVariables(cmd.Env, p.Settings.Env)
 	if !slices.Equal(p.Settings.InheritEnv, config.Defaults().InheritEnv) {
 		cmd.Inherit = p.Settings.InheritEnv
-	}
-	if p.Settings.Directory != "" || cmd.Inherit != nil {
-		cmd.Former = nil // No earlier version has started a worker with these knobs.
 	}
 	cmd.Dir, err = workingFolder(p, folder, besideAdapter)
 	return cmd, err

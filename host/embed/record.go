@@ -35,11 +35,6 @@ func InstanceDir(dir, instance string) (string, error) { return discover.Instanc
 // Instances lists the instances of a data directory.
 func Instances(dir string) []string { return discover.Instances(dir) }
 
-// StateDir is the data directory to use for dir, an absolute path. Earlier versions took the ~ of
-// ~/state for a folder's name: a host goes on with the folder that they made, until it's
-// moved to the user's home. in are the folders in which it may lie; "." is the current one.
-func StateDir(dir, home string, in ...string) string { return discover.StateDir(dir, home, in...) }
-
 // LogDir is the folder of a data directory with the workers' logs: WORKER.log, and
 // WORKER.log.1 for the one before.
 func LogDir(dataDir string) string { return datadir.LogDir(dataDir) }

@@ -78,11 +78,6 @@ func tidyPath(path string) string {
 // folder. Otherwise a sitecustomize.py or a json.py there would run before the worker is confined.
 func confineCommand(cmd *driver.Command) (code []string) {
 	cmd.Args = slices.Concat([]string{"-P"}, cmd.Args, []string{sandboxFlag})
-	cmd.Former = nil // No earlier version has started a worker in a sandbox.
-	cmd.Hints = append(cmd.Hints, driver.Hint{
-		Match: "unrecognized arguments: " + sandboxFlag,
-		Hint:  "this SDK is older than the sandbox; install the host's own with `snakepit install-sdk`",
-	})
 	for i, kv := range cmd.Env {
 		if path, ok := strings.CutPrefix(kv, "PYTHONPATH="); ok {
 			own, others, _ := strings.Cut(path, string(filepath.ListSeparator))

@@ -118,7 +118,6 @@ func (s *settings) poolWith(p config.Pool, cmd driver.Command, besideAdapter boo
 	}
 	if s.deployed.Has(p.Name) {
 		cmd.Env = withVariables(cmd.Env, map[string]string{bundleVariable: s.deployed.Dir})
-		cmd.Former = nil // No earlier version has started a deployed worker.
 	}
 	pc := withWorkers(p, cmd, workerSettings(p))
 	err = addSandbox(&pc, p)

@@ -115,7 +115,7 @@ func (s *settings) unpackPool(ctx context.Context, cfg Config, i int) (spec envi
 	if err != nil {
 		return spec, err
 	}
-	cmd.Adapter, cmd.Former = p.Settings.Adapter, nil
+	cmd.Adapter = p.Settings.Adapter
 	p.Settings.SandboxRead = inFolder(folder, p.Settings.SandboxRead)
 	s.pools[i], err = s.poolWith(p, cmd, cfg.BesideAdapter && code.fsys == nil)
 	return spec, err

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/datadir"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
@@ -19,9 +18,6 @@ import (
 // tryChangedPools tries a worker of each pool for which the predecessor has none that this host would keep. It
 // fails for broken code, while the predecessor still serves.
 func (h *Host) tryChangedPools(ctx context.Context) error {
-	if !datadir.AwaitsBuilds(h.dirs.Data()) { // Such a predecessor waits for less time than a start may take.
-		return nil
-	}
 	running, err := peekAtLedger(h.dirs.Ledger())
 	if err != nil {
 		h.logger.Warn("the upgrade tries all pools, since it can't tell which have changed", "error", err)
@@ -29,7 +25,7 @@ func (h *Host) tryChangedPools(ctx context.Context) error {
 	var warnings []string
 	for _, p := range h.set.pools {
 		spec := driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
-		isKept := func(r ledger.Record) bool { return r.Pool == p.Name && adaptercode.MatchesDigest(spec, r.Fingerprint) }
+		isKept := func(r ledger.Record) bool { return r.Pool == p.Name && r.Fingerprint == adaptercode.Digest(spec) }
 		if slices.ContainsFunc(running, isKept) {
 			continue
 		}

@@ -53,9 +53,6 @@ func TestToolsRunWhereTheirRelativePathsAreMeant(t *testing.T) {
 		if command.Dir != c.want {
 			t.Errorf("%s runs in %s, want %s", what, command.Dir, c.want)
 		}
-		if chosen := s.loaded.Pools[0].Origin("directory") != (config.Origin{}); chosen != (command.Former == nil) {
-			t.Errorf("%s: a former command %+v", what, command.Former)
-		}
 	}
 }
 

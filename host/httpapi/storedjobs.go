@@ -119,5 +119,5 @@ func (a API) askJobs(ctx context.Context, request jobwire.Request, answer any) e
 		}
 		return values.Decode(m.Payload, answer)
 	})
-	return jobwire.ExplainOldHost(err)
+	return err
 }

@@ -1,7 +1,6 @@
 package members
 
-// Hear adds the answers of other nodes, by their ids. A nil answer means that the
-// node's version doesn't know the request. A node without an entry hasn't answered.
+// Hear adds the answers of other nodes, by their ids. A node without an entry hasn't answered.
 func (c *Cluster) Hear(answers map[string]*Cluster) {
 	leads := c.Leader == c.Self
 	term := c.Term
@@ -9,16 +8,16 @@ func (c *Cluster) Hear(answers map[string]*Cluster) {
 	c.noteReports(c.Self, c.Warnings)
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
-		a, answered := answers[n.ID]
+		a := answers[n.ID]
 		if n.ID == c.Self {
 			n.Answers = true
 			n.Applied = c.Applied
 			n.LeaseHeld = c.Lease.Held
 			continue
 		}
-		n.Answers = answered
+		n.Answers = a != nil
 		if a == nil {
-			n.LeaseHeld = answered && n.serves() // as the registry has it
+			n.LeaseHeld = false
 			continue
 		}
 		applyAnswer(n, a)
@@ -44,9 +43,7 @@ func applyAnswer(n *Node, a *Cluster) {
 	n.Version = own.Version
 	n.Disk = own.Disk
 	n.Timing = own.Timing
-	if own.Rules > 0 {
-		n.Rules = own.Rules
-	}
+	n.Rules = own.Rules
 }
 
 // applyLeaderAnswer takes what only the leader knows. a is nil if Self leads, or the

@@ -7,19 +7,15 @@ const idKnobs = "id_knobs"
 
 // aboutIDs warns if nodes keep ids in different ways. The node that runs a call decides, whichever was asked.
 func (c *Cluster) aboutIDs() []Warning {
-	self, _ := c.Node(c.Self)
 	text := c.differences("use", func(n Node) string {
 		reports := c.Reports[n.ID]
 		if i := slices.IndexFunc(reports, func(w Warning) bool { return w.Kind == idKnobs }); i >= 0 {
 			return reports[i].Text
-		}
-		if n.Answers && n.Rules < self.Rules {
-			return "a version without claims"
 		}
 		return ""
 	})
 	if text == "" {
 		return nil
 	}
-	return []Warning{{idKnobs, "", "a repeated id may run again, since " + text, "give all nodes the same version, `call_ids` and `result_ttl`"}}
+	return []Warning{{idKnobs, "", "a repeated id may run again, since " + text, "give all nodes the same `call_ids` and `result_ttl`"}}
 }

@@ -106,7 +106,7 @@ func differing(a, b Config) (names []string) {
 func outdates(old, cfg *Config) bool {
 	settings, command := old.Settings, old.Command
 	settings.StopTimeout = cfg.Settings.StopTimeout
-	command.Sources, command.Hints, command.Former = cfg.Command.Sources, cfg.Command.Hints, cfg.Command.Former
+	command.Sources, command.Hints = cfg.Command.Sources, cfg.Command.Hints
 	return !reflect.DeepEqual(command, cfg.Command) || !reflect.DeepEqual(settings, cfg.Settings)
 }
 

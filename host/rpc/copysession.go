@@ -48,13 +48,7 @@ func (p *peers) CopySession(ctx context.Context, node string, from, to driver.Se
 		return err
 	}
 	_, err = snakepitv1.NewPeerClient(conn).CopySession(ctx, &snakepitv1.PeerCopySessionRequest{Session: string(from), To: string(to)})
-	err = peerError(ctx, node, err, mayHaveRun)
-	if errdefs.ReasonOf(err) == errdefs.Unimplemented {
-		e := errdefs.Wrap(errdefs.Unimplemented, err, "the session's node can't copy sessions, so nothing was copied")
-		e.Hint = "upgrade all nodes; `snakepit cluster status` shows each node's version"
-		return e
-	}
-	return err
+	return peerError(ctx, node, err, mayHaveRun)
 }
 
 // CopySession implements [snakepitv1.PeerServer].

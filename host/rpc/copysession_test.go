@@ -25,7 +25,7 @@ func (c failingConn) Invoke(context.Context, string, any, any, ...grpc.CallOptio
 	return status.Error(c.code, "from gRPC")
 }
 
-func TestCopyOnAnOlderNodeIsNotMadeAndOnALostNodeMayBe(t *testing.T) {
+func TestCopyOnALostNodeMayHaveBeenMade(t *testing.T) {
 	copyBy := func(code codes.Code) *errdefs.Error {
 		peers := rpc.NewPeers(func(context.Context, string) (grpc.ClientConnInterface, error) { return failingConn{code: code}, nil })
 		copier, ok := peers.(interface {
@@ -35,9 +35,6 @@ func TestCopyOnAnOlderNodeIsNotMadeAndOnALostNodeMayBe(t *testing.T) {
 			t.Fatal("the peers can't copy")
 		}
 		return errdefs.Of(copier.CopySession(t.Context(), "n2", "a", "b"))
-	}
-	if e := copyBy(codes.Unimplemented); e.Reason != errdefs.Unimplemented || e.MayHaveRun || !strings.Contains(e.Error(), "n2 is older") || !strings.Contains(e.Hint, "upgrade") {
-		t.Errorf("an older node: %+v", e)
 	}
 	if e := copyBy(codes.Unavailable); e.Reason != errdefs.HostUnreachable || !e.MayHaveRun {
 		t.Errorf("a lost node: %+v", e)

@@ -94,9 +94,6 @@ func (m Mover) room(ctx context.Context, c members.Cluster, n members.Node) (bal
 		room.Pools = w.GetPools()
 		return room, nil
 	}
-	if said := peerError(ctx, n.ID, err, hasNotRun); errdefs.ReasonOf(said) == errdefs.Unimplemented {
-		return room, errdefs.Wrap(errdefs.Unimplemented, err, "node %q is older than this one, and doesn't say for what it has room", n.ID)
-	}
 	return room, errdefs.Wrap(errdefs.HostUnreachable, err, "node %q doesn't answer", n.ID)
 }
 
@@ -159,20 +156,10 @@ func (m Mover) rooms(ctx context.Context) (rooms []balance.NodeRoom, out []balan
 		case errs[i] == nil:
 			rooms = append(rooms, found[i])
 		case n.Member:
-			out = append(out, balance.LeftOut{Node: n.ID, Why: whyLeftOut(n, errs[i])})
+			out = append(out, balance.LeftOut{Node: n.ID, Why: cmp.Or(whyNotEligible(n), "doesn't answer")})
 		}
 	}
 	return rooms, out
-}
-
-func whyLeftOut(n members.Node, err error) string {
-	switch why := whyNotEligible(n); {
-	case why != "":
-		return why
-	case errdefs.ReasonOf(err) == errdefs.Unimplemented:
-		return "is older than the node that was asked"
-	}
-	return "doesn't answer"
 }
 
 // deadlineMargin is how long before its deadline a request stops waiting. The caller
@@ -198,9 +185,6 @@ func (p *peers) AnnounceSession(ctx context.Context, node string, id driver.Sess
 	w, err := snakepitv1.NewPeerClient(conn).Room(ctx, &snakepitv1.PeerRoomRequest{Arriving: string(id)})
 	if err != nil {
 		return peerError(ctx, node, err, hasNotRun)
-	}
-	if !w.GetExpected() {
-		return errdefs.New(errdefs.Unimplemented, "node %q is older than this one, and takes no sessions as they wake", node)
 	}
 	return balance.NodeRoom{Owner: driver.Owner{Node: node}, Pools: w.GetPools()}.Takes(driver.Session{Pool: pool})
 }

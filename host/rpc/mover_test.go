@@ -208,20 +208,11 @@ func TestMoveSaysWhyItIsntMade(t *testing.T) {
 	conn := a.nodes[1].conn
 	a.change(func() { a.nodes[1].conn = nil })
 	a.wantReason("not reached", try("s", "n2"), errdefs.HostUnreachable)
-	a.change(func() { a.nodes[1].conn = a.serve(func(grpc.ServiceRegistrar) {}) })
-	a.wantReason("older", try("s", "n2"), errdefs.Unimplemented)
-	a.change(func() { a.nodes[1].conn, a.nodes[0].conn = conn, a.serve(olderOwner) })
-	a.wantReason("an owner that is older", try("s", "n2"), errdefs.Unimplemented)
-	a.change(func() { a.nodes[0].conn = nil })
+	a.change(func() { a.nodes[1].conn, a.nodes[0].conn = conn, nil })
 	a.wantReason("an owner that isn't reached", try("s", "n2"), errdefs.HostUnreachable)
 	if diff := gocmp.Diff([]int{4, 0, 0}, a.owned()); diff != "" {
 		t.Error(diff)
 	}
-}
-
-// olderOwner knows the service, and not the question.
-func olderOwner(r grpc.ServiceRegistrar) {
-	snakepitv1.RegisterPeerServer(r, snakepitv1.UnimplementedPeerServer{})
 }
 
 func TestOwnersWordOnADeadlineArrivesBeforeIt(t *testing.T) {
@@ -287,14 +278,13 @@ func TestNodesThatDontAnswerTakeNoPart(t *testing.T) {
 	for i := range 4 {
 		a.opened(driver.Request{Session: driver.SessionID(fmt.Sprint("s", i)), Pool: "main"})
 	}
-	older := a.serve(olderOwner)
-	a.change(func() { a.nodes[1].conn, a.nodes[2].conn = nil, older })
+	a.change(func() { a.nodes[1].conn, a.nodes[2].conn = nil, nil })
 	a.change(func() { a.view.Nodes = append(a.view.Nodes, members.Node{ID: "n0", Status: "left"}) })
 	var h rebalanceLog
 	if err := a.on(0).Rebalance(t.Context(), h.request(rpc.Rebalance{})); err != nil || len(h.plan.Shifts) != 0 {
 		t.Errorf("%+v, %v", h, err)
 	}
-	want := []balance.LeftOut{{Node: "n2", Why: "doesn't answer"}, {Node: "n3", Why: "is older than the node that was asked"}}
+	want := []balance.LeftOut{{Node: "n2", Why: "doesn't answer"}, {Node: "n3", Why: "doesn't answer"}}
 	if diff := gocmp.Diff(want, h.plan.LeftOut); diff != "" {
 		t.Error(diff)
 	}

@@ -120,8 +120,7 @@ func (p *peers) CloseSession(ctx context.Context, node string, id driver.Session
 	return peerError(ctx, node, err, mayHaveRun)
 }
 
-// TerminateSession implements [driver.Peers]. A node of an earlier version
-// waits for the session's calls.
+// TerminateSession implements [driver.Peers].
 func (p *peers) TerminateSession(ctx context.Context, node string, id driver.SessionID) error {
 	conn, err := p.conn(ctx, node)
 	if err != nil {

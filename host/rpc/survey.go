@@ -5,9 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -30,7 +27,7 @@ func survey(ctx context.Context, view ClusterView) members.Cluster {
 			continue
 		}
 		asking.Go(func() {
-			if a, answered := askNode(ctx, view, n.ID); answered {
+			if a := askNode(ctx, view, n.ID); a != nil {
 				mu.Lock()
 				defer mu.Unlock()
 				answers[n.ID] = a
@@ -43,19 +40,18 @@ func survey(ctx context.Context, view ClusterView) members.Cluster {
 	return c
 }
 
-// askNode asks one node. The answer is nil if the node is there but its version doesn't
-// know the request.
-func askNode(ctx context.Context, view ClusterView, node string) (a *members.Cluster, answered bool) {
+// askNode asks one node. It returns nil if the node doesn't answer.
+func askNode(ctx context.Context, view ClusterView, node string) *members.Cluster {
 	conn, err := view.Dial(ctx, node)
 	if err != nil {
-		return nil, false
+		return nil
 	}
 	w, err := snakepitv1.NewClusterClient(conn).Status(ctx, &snakepitv1.ClusterStatusRequest{HereOnly: true})
 	if err != nil {
-		return nil, status.Code(err) == codes.Unimplemented
+		return nil
 	}
 	c := members.FromWire(w)
-	return &c, true
+	return &c
 }
 
 // unreached has a warning for each member that this node can't reach. It takes at most half of the time

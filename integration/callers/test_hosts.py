@@ -1,4 +1,4 @@
-"""Tests with hosts of their own: restarts, upgrades, clusters, TLS, and an earlier release."""
+"""Tests with hosts of their own: restarts, upgrades, clusters, TLS, and the last release."""
 
 import asyncio
 import contextlib
@@ -62,16 +62,13 @@ def test_calls_outlive_their_host(version, door, event, log):
         chunks = pool.submit(list, client.stream("count", to=5, log=log))
         until(lambda: len(log.words()) == 2)
         with load(client, Log(log + "2")) as failed:
-            if (version, door, event) == ("released", "url", "upgrade"):  # it waits for these calls
-                threading.Timer(2, log.open_gate).start()
             getattr(host, event)()
         log.open_gate()
         assert (held.result(), chunks.result()) == ("done", [0, 1, 2, 3, 4])
         assert log.words() == ["began", "began"]
         assert idle.call("add", a=1, b=2) == 3
-        # A crash may lose the calls that were on their way, and so may an HTTP port that closes.
-        may_lose = event == "restart" or (version, door) == ("released", "url")
-        assert len(failed) <= (4 if may_lose else 0), failed
+        # A crash may lose the calls that were on their way.
+        assert len(failed) <= (4 if event == "restart" else 0), failed
 
 
 @pytest.mark.parametrize("version", PROGRAMS)
@@ -279,13 +276,3 @@ def test_jobs_by_the_port_of_a_cluster_without_a_database_name_the_knob():
             client.call("plan_in_loop", name="files")
 
 
-def test_a_released_host_has_no_jobs():
-    with Host(program=PROGRAMS["released"]) as host:
-        token = host.output("token", "create", "a")
-        for client in (Client(host.socket), Client(f"http://{host.http}", token=token)):
-            with pytest.raises(errors.UnimplementedError, match="no stored jobs"):
-                client.submit("add", {"a": 1, "b": 2})
-            with pytest.raises(errors.UnimplementedError, match="no stored jobs"):
-                next(client.jobs())
-            with pytest.raises(errors.UnimplementedError, match="no stored jobs"):
-                client.call("plan_in_loop", name="files")

@@ -257,18 +257,6 @@ func Micros(t time.Time) int64 {
 	return max(t.Add(time.Microsecond-1).UnixMicro(), 1)
 }
 
-// ExplainOldHost turns a host's refusal of [Tool] itself into unimplemented. Other errors stay as they are.
-func ExplainOldHost(err error) error {
-	reason := errdefs.ReasonOf(err)
-	isUnknown := reason == errdefs.ToolNotFound || reason == errdefs.InvalidToolName
-	if !isUnknown || errdefs.Of(err).Where.Tool != Tool {
-		return err
-	}
-	e := errdefs.New(errdefs.Unimplemented, "the host is of a version that has no stored jobs")
-	e.Hint = "upgrade the host"
-	return e
-}
-
 // CheckArguments refuses encoded arguments that are too large to be stored.
 func CheckArguments(args []byte) error {
 	if len(args) <= MaxValue {

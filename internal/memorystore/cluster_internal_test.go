@@ -223,7 +223,6 @@ func TestCopyGoesToTheNextNodeAndSkipsTheFailedOneAfterwards(t *testing.T) {
 		"stopping": func(b *testNode) { b.setState(Stopping) },
 		"full":     (*testNode).fillDisk,
 		"hung":     func(b *testNode) { b.setFault(hang) },
-		"too old":  func(b *testNode) { b.setFault(failWith(errdefs.Unimplemented)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, a, b, c := newNetwork(t)
@@ -254,8 +253,6 @@ func TestReplicateSaysWhyNoNodeTakesACopy(t *testing.T) {
 	b.fillDisk()
 	c.setState(Down)
 	wantReason(t, replicate(), errdefs.DiskFull, "on node b, a checkpoint needs", "on node c, it's down", "max_memory_store")
-	b.setFault(failWith(errdefs.Unimplemented))
-	wantReason(t, replicate(), errdefs.VersionMismatch, "too old")
 	b.setFault(func(ctx context.Context) error {
 		b.setState(Down)
 		return hang(ctx)

@@ -2,7 +2,6 @@ package memorystore
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -142,11 +141,5 @@ func nodeError(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return errdefs.Ended(ctx, "while it waited for that node")
 	}
-	err = errdefs.FromStatus(err)
-	if errors.Is(err, errdefs.ErrUnimplemented) {
-		e := errdefs.New(errdefs.VersionMismatch, "the program is too old to keep the memory of sessions")
-		e.Hint = "upgrade that node"
-		return e
-	}
-	return err
+	return errdefs.FromStatus(err)
 }

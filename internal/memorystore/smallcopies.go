@@ -2,7 +2,6 @@ package memorystore
 
 import (
 	"context"
-	"errors"
 	"maps"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -51,9 +50,9 @@ type smallSource struct {
 }
 
 func (s smallSource) put(ctx context.Context, c call, base hash) error {
-	// A node without room for the whole batch may have it for this checkpoint. A node of an earlier release may lack PutSmall.
+	// A node without room for the whole batch may have it for this checkpoint.
 	err := s.peers.smallPutsTo(c.node.ID).share(ctx, s.small)
-	if cause := errdefs.FromStatus(err); errdefs.ReasonOf(cause) != errdefs.DiskFull && !errors.Is(cause, errdefs.ErrUnimplemented) {
+	if errdefs.ReasonOf(errdefs.FromStatus(err)) != errdefs.DiskFull {
 		return err
 	}
 	return sender{s.m, s.each}.put(ctx, c, base)

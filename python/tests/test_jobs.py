@@ -163,17 +163,6 @@ def test_released_code_keeps_its_own_uses_of_the_new_names():
         assert harness.call("own") == ["mine", 1, 2]
 
 
-def test_only_a_refusal_of_the_reserved_tool_means_an_old_host(harness):
-    for name, raised in [(jobs.TOOL, errors.UnimplementedError), ("x", errors.ToolNotFoundError)]:
-
-        def refuse(name=name, **_):
-            raise errors.ToolNotFoundError(where=errors.Where(tool=name))
-
-        harness.host_tool(jobs.TOOL, refuse)
-        with pytest.raises(raised):
-            plan(harness)
-
-
 def test_a_request_is_spelled_as_the_host_reads_it():
     at = dt.datetime(1970, 1, 1, 1, 0, 1, 2, ZoneInfo("Europe/Berlin"))
     options = {"id": "a", "at": at, "every": dt.timedelta(minutes=1), "timeout": np.float32(0.5)}

@@ -303,21 +303,3 @@ func TestPathsOfTheCommandLineMayBeginWithTheHomeFolder(t *testing.T) {
 		t.Errorf("another user's home: exit %d, %s", o.code, o.stderr)
 	}
 }
-
-func TestServeGoesOnWithTheFolderThatWasCalledTilde(t *testing.T) {
-	t.Parallel()
-	path := configured(t, "adapter: x\ndata_dir: ~/state\n")
-	serve := func() outcome {
-		return runIn(t, &fakeHost{ended: errdefs.New(errdefs.Internal, "over")}, nil, "serve", "-c", path)
-	}
-	if o := serve(); strings.Contains(o.stderr, "called ~") {
-		t.Errorf("without such a folder: %s", o.stderr)
-	}
-	old := filepath.Join(filepath.Dir(path), "~", "state")
-	if err := os.MkdirAll(old, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if o := serve(); len(o.launched) != 1 || o.launched[0].DataDir != old || !strings.Contains(o.stderr, "the state is in "+old) {
-		t.Errorf("got %+v, %s", o.launched, o.stderr)
-	}
-}

@@ -2,8 +2,6 @@ package cli
 
 import (
 	"errors"
-	"fmt"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -79,16 +77,6 @@ func asNoPlace(err error) error {
 		return output.AsUsage(err)
 	}
 	return nil
-}
-
-// warnOfTildeFolder says that the host's state is in a folder that is called ~.
-func (p *program) warnOfTildeFolder(dataDir string) {
-	_, below, found := strings.Cut(dataDir, string(filepath.Separator)+"~"+string(filepath.Separator))
-	if !found {
-		return
-	}
-	_, _ = fmt.Fprintf(p.stderr, "warning: the state is in %s, where an earlier version took ~ for a folder's name: stop the host and move it to %s\n",
-		output.Clean(dataDir), output.Clean(filepath.Join(userfile.Home(p.getenv), below))) // a failed write can't be reported
 }
 
 // instanceName is a flag that takes the name of an instance.

@@ -165,13 +165,11 @@ type deployTarget interface {
 
 func (p *program) withDeploys(ctx context.Context, f func(deploying.Client) error) error {
 	return p.readRegistry(ctx, func(_ context.Context, e backend.Host) error {
-		if h, ok := e.(deployTarget); ok {
-			err := f(deploying.Client{DeploysClient: h.Deploys(), Progress: p.progressLines(), Warnings: p.stderr})
-			if errdefs.ReasonOf(err) != errdefs.Unimplemented {
-				return err
-			}
+		h, ok := e.(deployTarget)
+		if !ok {
+			return errdefs.New(errdefs.Unimplemented, "this host takes no deploys")
 		}
-		return &errdefs.Error{Reason: errdefs.Unimplemented, Message: "this host's program is too old for deploys", Hint: "upgrade all nodes first"}
+		return f(deploying.Client{DeploysClient: h.Deploys(), Progress: p.progressLines(), Warnings: p.stderr})
 	})
 }
 

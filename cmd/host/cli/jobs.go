@@ -128,7 +128,7 @@ func askJobs[Answer any](ctx context.Context, e backend.Host, request jobwire.Re
 	}
 	result, err := e.Call(ctx, inv)
 	if err != nil {
-		return answer, asCancelled(ctx, jobwire.ExplainOldHost(err))
+		return answer, asCancelled(ctx, err)
 	}
 	err = values.Decode(result, &answer)
 	return answer, err

@@ -102,11 +102,6 @@ func unmoved(err error, c *members.Cluster) error {
 	if !errors.As(err, &e) {
 		return err
 	}
-	if e.Reason == errdefs.Unimplemented && strings.Contains(e.Message, "unknown method") {
-		old := errdefs.New(errdefs.Unimplemented, "the host that was asked is older than this program, and doesn't move sessions on request")
-		old.Hint = "upgrade it, or ask a newer one with --host: `snakepit cluster status` has their versions"
-		return old
-	}
 	out := *e
 	for _, n := range c.Nodes {
 		if n.Name != "" && n.Name != n.ID {

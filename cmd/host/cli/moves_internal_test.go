@@ -109,8 +109,6 @@ func TestCommandsThatMoveSessionsPrintAsRecorded(t *testing.T) {
 // unmovedErrors are what operators meet.
 func unmovedErrors() []error {
 	return []error{
-		errdefs.New(errdefs.Unimplemented, "unknown method MoveSession for service snakepit.v1.Cluster"),
-		errdefs.New(errdefs.Unimplemented, "node id-a is older than this one"),
 		errdefs.New(errdefs.Conflict, "node %q is draining: it gets no sessions", "id-b"),
 		errdefs.New(errdefs.Deadline, "the caller's deadline passed while it waited for the session's calls"),
 		errdefs.New(errdefs.HostUnreachable, "node %s", "id-a").At(errdefs.Where{Node: "id-a"}),

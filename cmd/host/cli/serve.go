@@ -105,7 +105,6 @@ func (p *program) serve(ctx context.Context, f hostFlags) error {
 	if l.DataDir, err = p.dataDirOf(c); err != nil {
 		return err
 	}
-	p.warnOfTildeFolder(l.DataDir)
 	reread := p.awaitHangup(f.config)
 	l.Serve, l.RunsSchedules = true, f.dev == nil && !f.skipsSchedules
 	l.Watch = f.watch

@@ -187,9 +187,6 @@ func (s *stopping) find() (embed.Record, *hostProcess, error) {
 func (s *stopping) isClear(r embed.Record) error {
 	e := &errdefs.Error{Reason: errdefs.Conflict}
 	switch {
-	case r.DataDir == "":
-		e.Message = fmt.Sprintf("the host, process %d, is of an earlier version, which doesn't say enough to be stopped from outside", r.PID)
-		e.Hint = "`snakepit upgrade` lets this version take over, or press Ctrl-C where the host runs"
 	case !files.Same(r.DataDir, s.dir):
 		e.Message = fmt.Sprintf("%s is a copy: its host.json is that of %s", s.dir, r.DataDir)
 		e.Hint = "name the directory of the host with --data-dir"

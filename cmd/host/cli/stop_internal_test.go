@@ -93,7 +93,6 @@ func TestStopSignalsNoOtherProcess(t *testing.T) {
 		"a program with a host in it":   {func(r *embed.Record) { r.OwnProcess = false }, "inside another program, process "},
 		"a copy of the directory":       {func(r *embed.Record) { r.DataDir = elsewhere }, "is a copy"},
 		"another container":             {func(r *embed.Record) { r.PIDNamespace = "pid:[1]" }, "another container"},
-		"an earlier version":            {func(r *embed.Record) { *r = embed.Record{PID: r.PID, Socket: "/s"} }, "snakepit upgrade"},
 		"a pid that was used again":     {func(r *embed.Record) { r.Start-- }, "hasn't ended in time"},
 		"a pid from before the restart": {func(r *embed.Record) { r.Boot = "another" }, "hasn't ended in time"},
 		"a host that stops already":     {func(r *embed.Record) { r.Stopping = true }, "goes on stopping"},

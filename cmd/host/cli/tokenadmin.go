@@ -23,7 +23,7 @@ const tokenHostWait = 5 * time.Second
 type tokenAction func(ctx context.Context, admin tokens.Admin, args []string) error
 
 // withTokens runs a command on the host of --host, or else on the host of the data directory. If
-// that host doesn't answer or is of an older version, the command runs on the directory itself.
+// that host doesn't answer or keeps no tokens, the command runs on the directory itself.
 func (p *program) withTokens(run tokenAction) func(context.Context, []string) error {
 	return func(ctx context.Context, args []string) error {
 		if p.opts.host != "" {
@@ -90,7 +90,7 @@ func (run tokenAction) onHost(ctx context.Context, h backend.Host, args []string
 			return err
 		}
 	}
-	e := errdefs.New(errdefs.Unimplemented, "this host is of an older version, or has no data directory for tokens")
+	e := errdefs.New(errdefs.Unimplemented, "this host has no data directory for tokens")
 	return withHintOf(e, "run the command on the host's machine, with --data-dir or -c instead of --host")
 }
 

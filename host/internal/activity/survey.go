@@ -7,9 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -64,14 +61,11 @@ func (s Survey) readAll(ctx context.Context, req *snakepitv1.ActivityReadRequest
 	asking.Wait()
 	all, missing := &snakepitv1.ActivityReadResponse{}, []absence{}
 	for i, n := range nodes {
-		switch {
-		case failures[i] == nil:
-			join(all, answers[i], n)
-		case status.Code(failures[i]) == codes.Unimplemented:
-			missing = append(missing, absence{n.Name, "runs an older version"})
-		default:
+		if failures[i] != nil {
 			missing = append(missing, absence{n.Name, "doesn't answer"})
+			continue
 		}
+		join(all, answers[i], n)
 	}
 	return all, missing
 }

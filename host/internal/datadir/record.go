@@ -32,11 +32,14 @@ type storedRecord struct {
 	HTTPPort   string `json:"http_port,omitempty"`
 }
 
-// AwaitsBuilds reports whether the host of a data directory waits for a successor that builds an
-// environment. It's false for older versions, and if host.json can't be read.
-func AwaitsBuilds(data string) bool { return readStored(data).AwaitsBuilds }
+// IsTooOld reports whether host.json is that of a host which doesn't wait for a successor's builds.
+// It's false if host.json can't be read.
+func IsTooOld(data string) bool {
+	r := readStored(data)
+	return r.PID != 0 && !r.AwaitsBuilds
+}
 
-// OffersPort is like AwaitsBuilds, for a successor that asks for the HTTP port.
+// OffersPort reports whether the host of a data directory passes its HTTP port on. It's false if host.json can't be read.
 func OffersPort(data string) bool { return readStored(data).OffersPort }
 
 // HTTPPort returns the number of the port that such a host has; empty: none.

@@ -116,14 +116,17 @@ func (run Door) act(ctx context.Context, id string, op calls.Op) (State, error) 
 }
 
 func (run Door) ask(ctx context.Context, r driver.Request) (State, error) {
-	// A node of an earlier release ignores the action, and answers with the call's result.
-	state := State{ID: r.CallID, Phase: Done, Stream: r.Stream}
+	state, hasState := State{ID: r.CallID}, false
 	err := run(ctx, r, func(m driver.Message) error {
 		encoded, isState := bytes.CutPrefix(m.Payload, []byte(stateMark))
 		if !isState {
 			return nil
 		}
+		hasState = true
 		return msgpack.Unmarshal(encoded, &state)
 	})
+	if err == nil && !hasState {
+		err = errdefs.New(errdefs.Protocol, "the answer about a job has no state")
+	}
 	return state, err
 }

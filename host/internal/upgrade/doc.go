@@ -12,9 +12,7 @@
 // [Successor.CheckRules], because the new process opens the registry only after "go".
 //
 // While the new process builds an environment, it sends "building POOL" every second, and then
-// "built", through a [Predecessor]. Each line gives it another 30 s. Older versions give up at such a
-// line, so the new process sends these lines only if the old process has said in host.json that it
-// awaits builds.
+// "built", through a [Predecessor]. Each line gives it another 30 s.
 //
 // The new process then tries the workers of changed pools, see [Inheritance.KeepWaiting]. For broken code it sends
 // "refused" and the error in the place of "prepared".

@@ -11,10 +11,10 @@ const (
 	// with the files of a Parcel, and the next line is its state.
 	preparedForPortLine = "prepared for the port\n"
 	// rulesFormat is the line that follows either of those two in the same write. It has the newest version
-	// of the registry's rules that the successor knows. An older predecessor ignores the line.
+	// of the registry's rules that the successor knows.
 	rulesFormat = "rules %d\n"
 	// poolsPrefix begins the line after that one, also in the same write. Its further words are the digests of the
-	// successor's pools. An older predecessor ignores the line.
+	// successor's pools.
 	poolsPrefix = "pools"
 	// takesSessionsWord is a further word of that line, which is no digest. The answer to it is goWithSessionsLine in
 	// the place of goLine. A block with the sessions that have left their homes then comes before the kept results.
@@ -24,21 +24,15 @@ const (
 	readsJournalWord = "+journal"
 	// maxPoolsLine is room for some 80,000 pools, in bytes.
 	maxPoolsLine = 1 << 20
-	// unstatedRules is the newest version that a program without that line knows.
-	unstatedRules = 4
 	// buildingPrefix and a pool's name are the line that a successor sends every buildingEvery while
 	// it builds that pool's environment. builtLine follows when the build has ended.
 	buildingPrefix = "building "
 	builtLine      = "built\n"
 	buildingEvery  = time.Second
-	// stillBuildingLine is for a predecessor that doesn't await builds, which quotes 40 characters of an
-	// unknown line. The line is sent explainAhead before that predecessor would give up.
-	stillBuildingLine = "still building: run `snakepit setup`\n"
-	explainAhead      = time.Second
 	// keepWaitingEvery is how often a successor that tries a worker renews prepareTimeout.
 	keepWaitingEvery = 5 * time.Second
 	// refusedPrefix and a JSON object are what a successor sends in the place of preparedLine if a pool's code is
-	// broken. An older predecessor gives up at this line, as at any that it doesn't know.
+	// broken.
 	refusedPrefix = "refused "
 	// maxRefusal is how many characters each text of that object has at most. The line then fits into maxLine.
 	maxRefusal = 2000

@@ -131,11 +131,11 @@ func (s *Successor) awaitPrepared(ctx context.Context) error {
 	}
 }
 
-// statedRules reads the line of rulesFormat. It doesn't wait, since an older program sends none.
+// statedRules reads the line of rulesFormat. It doesn't wait, and gives zero without that line.
 func statedRules(lines *bufio.Reader) (rules uint32) {
 	arrived, _ := lines.Peek(lines.Buffered()) // they are in the buffer
 	if _, err := fmt.Sscanf(string(arrived), rulesFormat, &rules); err != nil {
-		return unstatedRules
+		return 0
 	}
 	return rules
 }
@@ -241,7 +241,7 @@ func (s *Successor) Release(port Parcel, sessions []byte, results func(io.Writer
 	if line == goWithSessionsLine {
 		_ = writeBlock(s.control, sessions) // The successor reports a block that is cut off.
 	}
-	_ = results(s.control) // an earlier version doesn't read them, and any other reports what is missing
+	_ = results(s.control) // the successor reports what is missing
 	err = errors.Join(err, s.control.Close())
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -76,11 +76,11 @@ func TestUpgradeWaitsAsLongAsTheSuccessorBuilds(t *testing.T) {
 func TestASuccessorMustKnowTheRulesOfTheRegistry(t *testing.T) {
 	t.Parallel()
 	for lines, knows := range map[string]uint32{
-		preparedLine:                      unstatedRules,
+		preparedLine:                      0,
 		preparedLine + "rules 7\n":        7,
 		preparedForPortLine + "rules 7\n": 7,
 		preparedLine + "rules 7\nlater\n": 7,
-		preparedLine + "rules seven\n":    unstatedRules,
+		preparedLine + "rules seven\n":    0,
 	} {
 		ours, theirs := net.Pipe()
 		var successor sync.WaitGroup
@@ -135,20 +135,5 @@ func TestASuccessorsLineIsBounded(t *testing.T) {
 	observed, took, err := awaitScript(t, func(send func(string)) { send(buildingPrefix + strings.Repeat("x", 1<<20)) })
 	if errdefs.ReasonOf(err) != errdefs.StartFailed || took != 0 || len(observed) != 0 {
 		t.Errorf("after %s: %v, %q", took, err, observed)
-	}
-}
-
-func TestAPredecessorThatAwaitsNoBuildsGetsALineThatItCanQuote(t *testing.T) {
-	t.Parallel()
-	ours, theirs, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _, _ = ours.Close(), theirs.Close() })
-	p := Predecessor{Files: []*os.File{theirs}, Started: time.Now().Add(explainAhead - prepareTimeout), Gone: func() {}}
-	defer p.ExplainTimeout()()
-	line, err := bufio.NewReader(ours).ReadString('\n')
-	if quoted := fmt.Sprintf("%.40q", line); err != nil || !strings.Contains(quoted, "`snakepit setup`") {
-		t.Errorf("the predecessor quotes %s, %v", quoted, err)
 	}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // KeepWaiting has the old process wait until stop is called, while this one tries a worker of a pool. The old process
-// must await builds: each version that does so waits anew after a build, so KeepWaiting reports builds that take no time.
+// waits anew after a build, so KeepWaiting reports builds that take no time.
 // gone is called if the old process has ended or given up.
 func (in *Inheritance) KeepWaiting(pool string, gone func()) (stop func()) {
 	return envbuilder.Repeat(keepWaitingEvery, func() {

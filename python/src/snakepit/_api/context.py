@@ -384,17 +384,15 @@ class Context:
 
     def _ask_jobs(self, request: dict[str, Any]) -> Any:
         request = jobs.from_tool(request, self._session_id, self._identity)
-        with jobs.explaining_old_host():
-            with jobs.unless_host_lost():
-                return self._port.ask(jobs.TOOL, request)
+        with jobs.unless_host_lost():
             return self._port.ask(jobs.TOOL, request)
+        return self._port.ask(jobs.TOOL, request)
 
     async def _ask_jobs_async(self, request: dict[str, Any]) -> Any:
         request = jobs.from_tool(request, self._session_id, self._identity)
-        with jobs.explaining_old_host():
-            with jobs.unless_host_lost():
-                return await self._port.ask_async(jobs.TOOL, request)
+        with jobs.unless_host_lost():
             return await self._port.ask_async(jobs.TOOL, request)
+        return await self._port.ask_async(jobs.TOOL, request)
 
     def run(self, *args: Any, **options: Any) -> subprocess.CompletedProcess[Any]:
         """Runs a program as ``subprocess.run`` does, and ends it with the call.

@@ -154,18 +154,6 @@ def from_tool(request: dict[str, Any], session: str, identity: str) -> dict[str,
 
 
 @contextlib.contextmanager
-def explaining_old_host() -> Iterator[None]:
-    """Turns a host's refusal of TOOL itself into UnimplementedError."""
-    try:
-        yield
-    except (errors.ToolNotFoundError, errors.InvalidToolNameError) as e:
-        if e.where.tool != TOOL:
-            raise
-        text = "the host is of a version that has no stored jobs"
-        raise errors.UnimplementedError(text, hint="upgrade the host") from None
-
-
-@contextlib.contextmanager
 def unless_host_lost() -> Iterator[None]:
     """Suppresses the loss of a tool's host, after which the next host can be asked again."""
     try:

@@ -167,8 +167,6 @@ class Attempts:
 
     def _begin(self, connection: Connection, *, has_input: bool) -> None:
         status = connection.status
-        if self._call.named and not status.call_ids:
-            raise errors.UnimplementedError("the host is of a version that knows no ids of calls")
         runs_elsewhere = status.is_node and self._call.idempotent
         self._resume_wait = 0.0 if has_input or runs_elsewhere else status.resume_wait_us / 1e6
         if not self._call.named:

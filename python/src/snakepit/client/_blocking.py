@@ -87,7 +87,6 @@ class Client(Configured):
             ConflictError: the id is that of a job with another call or repetition.
             InvalidArgumentsError: the plan is wrong, or an argument is a stream.
             PayloadTooLargeError: the arguments have more than 16 MiB.
-            UnimplementedError: the host is of a version without stored jobs.
         """
         return Job(self._settings, finish(_jobs.submit(self._settings, tool, arguments, options)))
 

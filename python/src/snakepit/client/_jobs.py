@@ -281,8 +281,7 @@ async def _ask(
     options: Options = {"timeout": settings.options.get("timeout"), "idempotent": may_repeat}
     options["declared"] = settings.invocation.declared  # the form of a submitted job's result
     plain = dataclasses.replace(_with_only(settings, options), decoder=Decoder(None))
-    with jobs.explaining_old_host():
-        answer: dict[str, Any] = await Call(plain, jobs.TOOL, dict(request), gather=True).next()
+    answer: dict[str, Any] = await Call(plain, jobs.TOOL, dict(request), gather=True).next()
     return answer
 
 
