@@ -183,7 +183,7 @@ func (h *Host) newDetached(d callids.Detached) *Call {
 }
 
 // distrustRefusal keeps a named call's id from being freed by an error that its tool may have returned, or
-// that follows an earlier run. A Go worker of release e02d026 sends its tool's error as if it were its own.
+// that follows an earlier run. A worker without the capability marks_runs sends its tool's error as if it were its own.
 func (a *attempt) distrustRefusal(err error) error {
 	c := a.call
 	if !c.req.Named {

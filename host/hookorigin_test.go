@@ -7,13 +7,13 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-func TestFailedOpenHookIsNamedByAFieldAndByTheWordsThatOldClientsRead(t *testing.T) {
+func TestFailedOpenHookIsTheOriginAndKeepsThatOfItsError(t *testing.T) {
 	d := &diary{}
 	inBubble(t, d.hooked("open"), func(r *rig) {
-		d.failing("open", errdefs.New(errdefs.PythonException, "ValueError: no"))
-		e := r.fails(driver.Request{Tool: "noted", Session: "s"}, errdefs.PythonException)
-		if e.Origin != errdefs.OriginHook || e.Hint != "the tool hasn't run" {
-			r.Errorf("origin %q, hint %q", e.Origin, e.Hint)
+		d.failing("open", &errdefs.Error{Reason: errdefs.Internal, Message: "no", Origin: errdefs.OriginHostTool})
+		e := r.fails(driver.Request{Tool: "noted", Session: "s"}, errdefs.Internal)
+		if e.Origin != errdefs.OriginHook || e.InnerOrigin != errdefs.OriginHostTool || e.Hint != "the tool hasn't run" {
+			r.Errorf("origin %q, inner origin %q, hint %q", e.Origin, e.InnerOrigin, e.Hint)
 		}
 	})
 }

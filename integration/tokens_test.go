@@ -72,7 +72,7 @@ func TestTokensHoldOnAllNodesAndThroughARestartWithoutAMajority(t *testing.T) {
 		t.Errorf("a revocation without a majority: %+v", o)
 	}
 	d3.want(t, shop, "GET /v1/whoami", "", "401")
-	if err := os.Remove(filepath.Join(p.dir, "n1", "cluster-tokens.json")); err != nil { // Release e02d026 has none.
+	if err := os.Remove(filepath.Join(p.dir, "n1", "cluster-tokens.json")); err != nil { // A node needn't have stored one.
 		t.Fatal(err)
 	}
 	if o := p.run(t, "token", "create", "late", on("n1")); !strings.Contains(o.stderr, "token import") {

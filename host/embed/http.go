@@ -94,7 +94,7 @@ func (h *Host) httpRoutes() (routes []web.Route, background []func(context.Conte
 			case <-h.engine.Seated():
 				return route.Serve(w, r)
 			case <-r.Context().Done():
-				e := errdefs.Ended(r.Context(), "while the host started") // Python's clients up to release f07f940c read these words.
+				e := errdefs.Ended(r.Context(), "while the host started")
 				e.Origin = errdefs.OriginPort
 				return e
 			}

@@ -217,6 +217,6 @@ func mayBeAbout(err error, id driver.SessionID) bool {
 	if e.Ran || e.Origin == errdefs.OriginHook {
 		return false
 	}
-	// A node of an earlier release may set neither field. Its message names the session, or shortens a long name with "…".
+	// The message of a refusal names the session, or shortens a long name with "…".
 	return strings.Contains(e.Message, string(id)) || strings.Contains(e.Message, "…")
 }

@@ -52,7 +52,6 @@ func (f Function) conceal(c concealed) error {
 		fields = append(fields, "stack", c.stack)
 	}
 	f.Log("host tool "+c.what, fields...)
-	// Python's SDKs up to release f07f940c know the error by this text.
 	e := errdefs.New(c.reason, "host tool %s %s: internal error %s", names.Cut(f.Tool), c.what, id)
 	e.Origin = c.origin
 	e.Hint = "the log of the program that offers the tool has the cause under this id"

@@ -10,6 +10,7 @@ import numpy as np
 import pandas as pd
 import pytest
 from hosts import Host, until
+
 from snakepit import AsyncClient, Client, errors
 from snakepit.client import Progress
 

@@ -94,8 +94,8 @@ func AfterEarlierRuns(err error, mayHaveRun bool) error {
 	return HasBegun(err)
 }
 
-// MarkRun sets Ran on an error that only a tool's run can have caused. Host tools and the workers of
-// earlier releases don't set it themselves.
+// MarkRun sets Ran on an error that only a tool's run can have caused. Host tools don't set it
+// themselves, and workers in other languages needn't.
 func MarkRun(err error) error {
 	switch errdefs.ReasonOf(err) { //nolint:exhaustive // the rest come from a tool or its result
 	case "", errdefs.InvalidArguments, errdefs.ToolNotFound, errdefs.Deadline, errdefs.Cancelled:

@@ -169,15 +169,12 @@ func MeantTool(r *driver.Request) string {
 // isOfAsking reports whether e is the error of the search for a call. The error of the call itself names its own tool.
 func isOfAsking(e *errdefs.Error) bool { return e.Where.Tool == driver.Result }
 
-// These mark the error of [JobMoved]. Released nodes know no origin: they send and compare only the text.
-const (
-	originJob    errdefs.Origin = "job"
-	jobMovedText string         = "the job has moved to another node with its session"
-)
+// originJob marks the error of [JobMoved].
+const originJob errdefs.Origin = "job"
 
 // JobMoved returns the error that has the readers of a job look for it again. The job has given nothing yet.
 func JobMoved() error {
-	e := errdefs.New(errdefs.SessionMoved, jobMovedText)
+	e := errdefs.New(errdefs.SessionMoved, "the job has moved to another node with its session")
 	e.Origin = originJob
 	return e
 }
@@ -185,5 +182,5 @@ func JobMoved() error {
 // HasJobMoved reports whether err is that of [JobMoved], from this node or another.
 func HasJobMoved(err error) bool {
 	e := errdefs.Of(err)
-	return e != nil && e.Reason == errdefs.SessionMoved && (e.Origin == originJob || e.Message == jobMovedText)
+	return e != nil && e.Reason == errdefs.SessionMoved && e.Origin == originJob
 }

@@ -49,8 +49,8 @@ func (s *state) refuses(t access.Token) bool {
 	return s.hasEnded(s.entryFor(t))
 }
 
-// madeAt returns when a file's token was made. The file's text can't say, because release e02d026
-// refuses unknown fields. A file that has just gone counts as new, so that nothing is revoked for it.
+// madeAt returns when a file's token was made. The file's text has no such field.
+// A file that has just gone counts as new, so that nothing is revoked for it.
 func (s *state) madeAt(t access.Token) moment {
 	if s.isTied(t) {
 		return s.Tied[t.Name].Made

@@ -111,7 +111,7 @@ func (d DataDir) load() (*state, error) {
 	return s, nil
 }
 
-// isMember reads the identity of package cluster, for a node that has stored no state, as in release e02d026.
+// isMember reads the identity of package cluster, for a node that has stored no state.
 func (d DataDir) isMember() bool {
 	var identity struct {
 		Member bool `json:"member"`

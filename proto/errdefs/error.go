@@ -10,23 +10,24 @@ import (
 // Error is a failure with everything that its reader may need. The zero value of
 // each field means that it doesn't apply.
 type Error struct {
-	Reason     Reason
-	Message    string        // what happened
-	MayHaveRun bool          // the call may have run, wholly or partly
-	Path       string        // the field that is wrong: "$.pixels[3]"
-	Hint       string        // what to do about it
-	Where      Where         // where it happened
-	Exception  *Exception    // for PythonException and StartFailed
-	Exit       *Exit         // for WorkerCrashed and StartFailed
-	RetryAfter time.Duration // zero: not known
-	Diagnosis  *Diagnosis    // for Deadline, WorkerHung and WorkerCrashed
-	Horizon    time.Duration // for CallNotFound: a call that was first sent within this time has never run
-	NotBegun   bool          // the call ended before its tool began; only its host learns that, since ToProto leaves it out
-	Ran        bool          // the tool has run, and this error is its outcome; MayHaveRun is for outcomes that nobody knows
-	Faults     *Faults       // for InvalidArguments; read it with FaultsOf
-	Response   *Response     // what the tool has chosen of an HTTP response
-	Origin     Origin        // what has failed, where Reason doesn't tell
-	Public     string        // what every caller may read of Message; read it with PublicText
+	Reason      Reason
+	Message     string        // what happened
+	MayHaveRun  bool          // the call may have run, wholly or partly
+	Path        string        // the field that is wrong: "$.pixels[3]"
+	Hint        string        // what to do about it
+	Where       Where         // where it happened
+	Exception   *Exception    // for PythonException and StartFailed
+	Exit        *Exit         // for WorkerCrashed and StartFailed
+	RetryAfter  time.Duration // zero: not known
+	Diagnosis   *Diagnosis    // for Deadline, WorkerHung and WorkerCrashed
+	Horizon     time.Duration // for CallNotFound: a call that was first sent within this time has never run
+	NotBegun    bool          // the call ended before its tool began; only its host learns that, since ToProto leaves it out
+	Ran         bool          // the tool has run, and this error is its outcome; MayHaveRun is for outcomes that nobody knows
+	Faults      *Faults       // for InvalidArguments; read it with FaultsOf
+	Response    *Response     // what the tool has chosen of an HTTP response
+	Origin      Origin        // what has failed, where Reason doesn't tell
+	InnerOrigin Origin        // the Origin that the error had before a hook passed it on
+	Public      string        // what every caller may read of Message; read it with PublicText
 
 	class error // set for reasons that this program doesn't know
 	cause error // stays on this side of the wire

@@ -22,7 +22,6 @@ var (
 )
 
 // Response is how a tool wants its error to be answered over HTTP.
-// A node of release e02d026 passes the error on without its Response and its Faults.
 type Response struct {
 	Status  int               // 400 to 599; any other value stands for the reason's status
 	Headers map[string]string // see [Response.SafeHeaders]

@@ -53,6 +53,7 @@ func ToProto(err error) *snakepitv1.Error {
 		Ran:          e.Ran,
 		Response:     e.Response.toProto(),
 		Origin:       string(e.Origin),
+		InnerOrigin:  string(e.InnerOrigin),
 		Public:       e.Public,
 	}
 	e.Faults.addTo(out)
@@ -75,20 +76,21 @@ func FromProto(in *snakepitv1.Error) *Error {
 		return nil
 	}
 	e := &Error{
-		Reason:     Reason(in.GetReason()),
-		Message:    in.GetMessage(),
-		MayHaveRun: in.GetMayHaveRun(),
-		Path:       in.GetPath(),
-		Hint:       in.GetHint(),
-		RetryAfter: Duration(in.GetRetryAfterUs()),
-		Diagnosis:  diagnosisOf(in.GetDiagnosis()),
-		Horizon:    Duration(in.GetHorizonUs()),
-		NotBegun:   in.GetNotBegun(),
-		Ran:        in.GetRan(),
-		Faults:     faultsIn(in),
-		Response:   responseOf(in.GetResponse()),
-		Origin:     Origin(in.GetOrigin()),
-		Public:     in.GetPublic(),
+		Reason:      Reason(in.GetReason()),
+		Message:     in.GetMessage(),
+		MayHaveRun:  in.GetMayHaveRun(),
+		Path:        in.GetPath(),
+		Hint:        in.GetHint(),
+		RetryAfter:  Duration(in.GetRetryAfterUs()),
+		Diagnosis:   diagnosisOf(in.GetDiagnosis()),
+		Horizon:     Duration(in.GetHorizonUs()),
+		NotBegun:    in.GetNotBegun(),
+		Ran:         in.GetRan(),
+		Faults:      faultsIn(in),
+		Response:    responseOf(in.GetResponse()),
+		Origin:      Origin(in.GetOrigin()),
+		InnerOrigin: Origin(in.GetInnerOrigin()),
+		Public:      in.GetPublic(),
 	}
 	if w := in.GetWhere(); w != nil {
 		e.Where = Where{Node: w.GetNode(), Pool: w.GetPool(), Worker: w.GetWorker(), Session: w.GetSession(), Tool: w.GetTool(), Call: w.GetCall()}

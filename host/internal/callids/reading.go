@@ -136,7 +136,7 @@ func (l *lookup) yields(tool string) bool {
 }
 
 // differsFrom reports whether the caller's request differs from the call with this digest. A digest of zero fits
-// every request: the workers of release e02d026 have kept nothing of a call's arguments.
+// every request: a worker may have kept nothing of a call's arguments.
 func (l *lookup) differsFrom(sum uint64) bool {
 	return l.Digest != 0 && sum != 0 && sum&^onWorker != l.Digest
 }

@@ -246,8 +246,10 @@ func hookFailed(hook string, g *pool.Grant, err error) error {
 	if hook != driver.HookOpen && hook != driver.HookRestore && hook != loadHook {
 		return &e
 	}
-	e.Origin = errdefs.OriginHook
-	const notRun = "the tool hasn't run" // Python's clients up to release f07f940c read these words.
+	if e.Origin != errdefs.OriginHook {
+		e.Origin, e.InnerOrigin = errdefs.OriginHook, e.Origin
+	}
+	const notRun = "the tool hasn't run"
 	if !strings.Contains(e.Hint, notRun) {
 		e.Hint = strings.TrimPrefix(e.Hint+"; "+notRun, "; ")
 	}

@@ -64,7 +64,9 @@ type Error struct {
 	Origin string `protobuf:"bytes,18,opt,name=origin,proto3" json:"origin,omitempty"`
 	// What a caller that isn't an operator may read of the message, which may quote an exception. If it's empty, the reason
 	// and the exception decide. Who passes an error on keeps this field.
-	Public        string `protobuf:"bytes,19,opt,name=public,proto3" json:"public,omitempty"`
+	Public string `protobuf:"bytes,19,opt,name=public,proto3" json:"public,omitempty"`
+	// The origin that the error had before a hook passed it on, which made origin "hook". Mostly empty.
+	InnerOrigin   string `protobuf:"bytes,20,opt,name=inner_origin,json=innerOrigin,proto3" json:"inner_origin,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -228,6 +230,13 @@ func (x *Error) GetOrigin() string {
 func (x *Error) GetPublic() string {
 	if x != nil {
 		return x.Public
+	}
+	return ""
+}
+
+func (x *Error) GetInnerOrigin() string {
+	if x != nil {
+		return x.InnerOrigin
 	}
 	return ""
 }
@@ -766,7 +775,7 @@ var File_snakepit_v1_error_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_error_proto_rawDesc = "" +
 	"\n" +
-	"\x17snakepit/v1/error.proto\x12\vsnakepit.v1\"\xff\x04\n" +
+	"\x17snakepit/v1/error.proto\x12\vsnakepit.v1\"\xa2\x05\n" +
 	"\x05Error\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12 \n" +
@@ -790,7 +799,8 @@ const file_snakepit_v1_error_proto_rawDesc = "" +
 	"moreFaults\x126\n" +
 	"\bresponse\x18\x11 \x01(\v2\x1a.snakepit.v1.ErrorResponseR\bresponse\x12\x16\n" +
 	"\x06origin\x18\x12 \x01(\tR\x06origin\x12\x16\n" +
-	"\x06public\x18\x13 \x01(\tR\x06public\"3\n" +
+	"\x06public\x18\x13 \x01(\tR\x06public\x12!\n" +
+	"\finner_origin\x18\x14 \x01(\tR\vinnerOrigin\"3\n" +
 	"\x05Fault\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x16\n" +
 	"\x06detail\x18\x02 \x01(\tR\x06detail\"\xd2\x01\n" +

@@ -2,31 +2,19 @@
 
 from __future__ import annotations
 
-import re
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from snakepit import errors
 
-HOOK: Final = "hook"
 PORT: Final = "port"
 HOST_TOOL: Final = "host_tool"
 
-# The attribute of an error that holds the field.
+# The attributes of an error that hold the fields origin and inner_origin.
 ATTRIBUTE: Final = "_origin"
-
-# Hosts up to release f07f940c don't send the field, and drop it when they forward an error.
-# An error has one origin, so only its words show a host tool's error that a hook has passed on.
-_WORDS_OF_OLD_HOSTS: Final = {
-    HOOK: ("hint", r"the tool hasn't run"),
-    PORT: ("message", r"while the host started\Z"),
-    HOST_TOOL: ("message", r"host tool \S+ failed: internal error [0-9a-f]{12}"),
-}
+INNER_ATTRIBUTE: Final = "_inner_origin"
 
 
 def is_from(error: errors.Error, origin: str) -> bool:
-    """Tells whether an error has this origin."""
-    if vars(error).get(ATTRIBUTE) == origin:
-        return True
-    part, words = _WORDS_OF_OLD_HOSTS[origin]
-    return re.search(words, getattr(error, part)) is not None
+    """Tells whether an error has this origin, or had it before a hook passed it on."""
+    return origin in (vars(error).get(ATTRIBUTE), vars(error).get(INNER_ATTRIBUTE))

@@ -252,6 +252,7 @@ def to_proto(e: errors.Error) -> error_pb2.Error:
         ran=e.ran is True,
         response=response.to_proto(e),
         origin=vars(e).get(origins.ATTRIBUTE, ""),
+        inner_origin=vars(e).get(origins.INNER_ATTRIBUTE, ""),
         public=cut(vars(e).get(_PUBLIC, "")),
     )
     _add_faults(out, e)
@@ -341,6 +342,7 @@ def from_proto(p: error_pb2.Error) -> errors.Error:
         HORIZON: p.horizon_us / 1e6,
         _PUBLIC: p.public,
         origins.ATTRIBUTE: p.origin,
+        origins.INNER_ATTRIBUTE: p.inner_origin,
     }
     vars(error).update({name: value for name, value in further.items() if value})
     if p.HasField("response"):

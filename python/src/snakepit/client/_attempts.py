@@ -13,7 +13,7 @@ import time
 from typing import TYPE_CHECKING, Final
 
 from snakepit import errors
-from snakepit._calls import origins, wire
+from snakepit._calls import wire
 from snakepit.client import _failures
 from snakepit.v1 import host_pb2
 
@@ -28,8 +28,6 @@ _MAX_TIMEOUT: Final = 365 * 24 * 3600.0
 _MAX_LOSSES: Final = 100  # without a chunk between them
 _MIN_PAUSE: Final = 0.02
 _MAX_PAUSE: Final = 0.25
-# Only a run causes these. Hosts of earlier releases don't say so.
-_OF_A_RUN: Final = ("python_exception", "tool_error", "not_found", "invalid_result")
 _LOSSES: Final = ("host_unreachable", "session_moved")
 _PASSING: Final = (*_LOSSES, "draining", "fenced", "node_removed", "not_leader", "no_quorum")
 
@@ -162,7 +160,7 @@ class Attempts:
         """Gives the caller's error. A question that has failed says less than the call's loss."""
         is_telling = last.reason in ("outcome_unknown", "conflict", "cancelled", "deadline")
         error = last if self._lost is None or is_telling or _is_of_call(last) else self._lost
-        error.may_have_run |= self.may_have_run or error.ran or _is_of_a_run(error)
+        error.may_have_run |= self.may_have_run or error.ran
         return error
 
     def _begin(self, connection: Connection, *, has_input: bool) -> None:
@@ -193,11 +191,6 @@ class Attempts:
                 self._lost, self.may_have_run = None, not has_never_run
                 return 0.0
         return None if _is_of_call(error) else self.patience.pause_after(error, self._resume_wait)
-
-
-def _is_of_a_run(error: errors.Error) -> bool:
-    """A hook before the tool fails with the same reasons as the tool."""
-    return error.reason in _OF_A_RUN and not origins.is_from(error, origins.HOOK)
 
 
 def _is_of_call(error: errors.Error) -> bool:

@@ -129,9 +129,7 @@ def _is_turned_away(error: errors.Error) -> bool:
 
 
 def _completed(error: errors.Error) -> errors.Error:
-    """Adds what hosts of earlier releases leave out, and shows the tool's traceback."""
-    if error.where == errors.Where() and "; it may have run" in error.message:
-        error.may_have_run = True  # the call's node was lost, and only the text says so
+    """Shows the tool's traceback, and makes a fault of a refusal that names only a path."""
     if error.exception is not None and error.exception.traceback:
         error.add_note(error.exception.traceback)
     if isinstance(error, errors.InvalidArgumentsError) and error.path and not error.faults:

@@ -6,7 +6,7 @@ from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Map
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Error(_message.Message):
-    __slots__ = ("reason", "message", "may_have_run", "path", "hint", "where", "exception", "exit", "retry_after_us", "diagnosis", "horizon_us", "not_begun", "ran", "faults", "more_faults", "response", "origin", "public")
+    __slots__ = ("reason", "message", "may_have_run", "path", "hint", "where", "exception", "exit", "retry_after_us", "diagnosis", "horizon_us", "not_begun", "ran", "faults", "more_faults", "response", "origin", "public", "inner_origin")
     REASON_FIELD_NUMBER: _ClassVar[int]
     MESSAGE_FIELD_NUMBER: _ClassVar[int]
     MAY_HAVE_RUN_FIELD_NUMBER: _ClassVar[int]
@@ -26,6 +26,7 @@ class Error(_message.Message):
     RESPONSE_FIELD_NUMBER: _ClassVar[int]
     ORIGIN_FIELD_NUMBER: _ClassVar[int]
     PUBLIC_FIELD_NUMBER: _ClassVar[int]
+    INNER_ORIGIN_FIELD_NUMBER: _ClassVar[int]
     reason: str
     message: str
     may_have_run: bool
@@ -44,7 +45,8 @@ class Error(_message.Message):
     response: ErrorResponse
     origin: str
     public: str
-    def __init__(self, reason: _Optional[str] = ..., message: _Optional[str] = ..., may_have_run: bool = ..., path: _Optional[str] = ..., hint: _Optional[str] = ..., where: _Optional[_Union[Where, _Mapping]] = ..., exception: _Optional[_Union[Exception, _Mapping]] = ..., exit: _Optional[_Union[Exit, _Mapping]] = ..., retry_after_us: _Optional[int] = ..., diagnosis: _Optional[_Union[Diagnosis, _Mapping]] = ..., horizon_us: _Optional[int] = ..., not_begun: bool = ..., ran: bool = ..., faults: _Optional[_Iterable[_Union[Fault, _Mapping]]] = ..., more_faults: bool = ..., response: _Optional[_Union[ErrorResponse, _Mapping]] = ..., origin: _Optional[str] = ..., public: _Optional[str] = ..., **kwargs) -> None: ...
+    inner_origin: str
+    def __init__(self, reason: _Optional[str] = ..., message: _Optional[str] = ..., may_have_run: bool = ..., path: _Optional[str] = ..., hint: _Optional[str] = ..., where: _Optional[_Union[Where, _Mapping]] = ..., exception: _Optional[_Union[Exception, _Mapping]] = ..., exit: _Optional[_Union[Exit, _Mapping]] = ..., retry_after_us: _Optional[int] = ..., diagnosis: _Optional[_Union[Diagnosis, _Mapping]] = ..., horizon_us: _Optional[int] = ..., not_begun: bool = ..., ran: bool = ..., faults: _Optional[_Iterable[_Union[Fault, _Mapping]]] = ..., more_faults: bool = ..., response: _Optional[_Union[ErrorResponse, _Mapping]] = ..., origin: _Optional[str] = ..., public: _Optional[str] = ..., inner_origin: _Optional[str] = ..., **kwargs) -> None: ...
 
 class Fault(_message.Message):
     __slots__ = ("path", "detail")
