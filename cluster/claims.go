@@ -105,17 +105,9 @@ func (r *claimRegistry) Label(id string) string {
 	return id
 }
 
-// Supported implements replicated.ClaimReader. A node that hasn't caught up doesn't know the level, and must
-// not run an id without a claim.
-func (r *claimRegistry) Supported() bool {
-	isBehind := r.node.isReady() != nil
-	level, _ := r.node.machine.Level()
-	return isBehind || level >= replicated.RecordRules
-}
-
 // Covers implements replicated.ClaimReader.
 func (r *claimRegistry) Covers(d time.Duration) bool {
-	if r.node.isReady() != nil || !r.Supported() {
+	if level, _ := r.node.machine.Level(); r.node.isReady() != nil || level < replicated.RecordRules {
 		return false
 	}
 	clock, _ := r.table.Clock()

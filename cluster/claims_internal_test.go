@@ -71,24 +71,6 @@ func TestClaimOutlivesAShortStopAndNotALongOne(t *testing.T) {
 	})
 }
 
-func TestClaimsAndRecordsBeginWithTheLastUpgrade(t *testing.T) {
-	t.Parallel()
-	inPreparedBubble(t, 2, func(r *rig) { r.nodes["n1"].rules = fsm.RulesVersion }, func(r *rig) {
-		n := r.nodes["n2"].Node
-		_, err := n.Records().Put(r.Context(), "t", "k", nil, replicated.AnyVersion)
-		wantReason(r, err, errdefs.VersionMismatch)
-		if n.Claims().Supported() {
-			r.Error("claims are supported beside an older node")
-		}
-		r.upgrade("n1")
-		r.eventually(5*time.Second, "claims are supported", n.Claims().Supported)
-		if !r.claim("n2", "a") || n.Claims().Covers(time.Second) {
-			r.Error("the ids from before the upgrade count as claimed")
-		}
-		r.eventually(claimLife, "those ids have expired", func() bool { return n.Claims().Covers(time.Second) })
-	})
-}
-
 func TestRecordsAreComparedAnnouncedAndRestored(t *testing.T) {
 	t.Parallel()
 	inBubble(t, 2, func(r *rig) {

@@ -125,8 +125,8 @@ func (c Config) validate() error {
 	if c.RemoveAfter < 0 {
 		return errdefs.New(errdefs.InvalidConfig, "RemoveAfter %s is negative", c.RemoveAfter)
 	}
-	if c.MaxRules > replicated.LatestRules {
-		return errdefs.New(errdefs.InvalidConfig, "MaxRules %d is more than the %d that this program knows", c.MaxRules, replicated.LatestRules)
+	if c.MaxRules < replicated.OldestLiveRules || c.MaxRules > replicated.LatestRules {
+		return errdefs.New(errdefs.InvalidConfig, "MaxRules %d isn't %d to %d", c.MaxRules, replicated.OldestLiveRules, replicated.LatestRules)
 	}
 	if c.Join != nil && (c.Transport == nil || len(c.Join.Addresses) == 0) {
 		return errdefs.New(errdefs.InvalidConfig, "joining a cluster needs a transport and the address of a member")

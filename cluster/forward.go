@@ -84,7 +84,7 @@ func (n *Node) checkRules(c *snakepitv1.RegistryCommand) error {
 	}
 	if needed := fsm.RulesFor(c); needed > level {
 		e := errdefs.New(errdefs.VersionMismatch, "not all nodes know version %d of the registry's rules", needed)
-		e.Hint = "wait until the last one runs the newer program; `snakepit cluster status` shows each node's version"
+		e.Hint = "start the last node with the newer program, or remove that node; `snakepit cluster status` shows each node's version"
 		return e
 	}
 	return nil

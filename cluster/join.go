@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/boltfile"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 
 	"github.com/snakepit-go/snakepit/cluster/leader"
@@ -33,14 +34,40 @@ func (m *membership) catchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	admittedBy, _ := m.observer.leader()
 	close(m.registered)
 	if err := m.n.awaitApplied(ctx, fsm.IndexOf(incarnation)); err != nil {
+		return err
+	}
+	if err := m.awaitRaisedLevel(ctx, admittedBy); err != nil {
 		return err
 	}
 	if err := m.recordStart(m.cluster()); err != nil {
 		return err
 	}
 	return m.n.disk.noteGeneration(m.n.machine.Generation())
+}
+
+// awaitRaisedLevel waits until the leader has raised the level of a new or an old registry. It fails if the leader's
+// program is too old. It doesn't wait while a member hasn't started with a newer program: see checkRules.
+func (m *membership) awaitRaisedLevel(ctx context.Context, leaderID string) error {
+	machine := m.n.machine
+	isOld := func(row *fsm.Member) bool { return row.Status != fsm.StatusLeft && row.CheckProgram() != nil }
+	for {
+		index := machine.Index()
+		if level, _ := machine.Level(); level >= replicated.OldestLiveRules {
+			return nil
+		}
+		if row := machine.Member(leaderID); row != nil && isOld(row) {
+			return row.CheckProgram()
+		}
+		if slices.ContainsFunc(machine.Members(), isOld) {
+			return nil
+		}
+		if err := m.n.awaitApplied(ctx, index+1); err != nil {
+			return err
+		}
+	}
 }
 
 // isSoleMember reports whether this node is the only member.

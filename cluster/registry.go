@@ -17,27 +17,19 @@ import (
 
 // OpenSession implements driver.Registry. The session is on disk when it returns, and this node owns
 // it, unless it was there already. Among several nodes it fails with fenced while this node has no
-// lease. While any node runs a program that can't open an expired session's id again, it fails with
-// session_expired for such an id.
+// lease.
 func (n *Node) OpenSession(ctx context.Context, s driver.Session) (driver.Session, error) {
 	if err := validateSession(s); err != nil {
 		return driver.Session{}, err
 	}
 	if s.Availability == driver.AvailabilityStrict {
-		s.Availability = "" // the same, and known to older nodes
+		s.Availability = "" // the default, which isn't stored
 	}
 	owner, err := n.ownerUnderLease()
 	if err != nil {
 		return driver.Session{}, err
 	}
-	open := fsm.ReopenSession
-	if level, _ := n.machine.Level(); level < 4 {
-		if err := n.refuseExpired(s.ID); err != nil {
-			return driver.Session{}, err
-		}
-		open = fsm.OpenSession
-	}
-	o, err := n.propose(ctx, open(s, owner, n.sessionLimit(ctx)))
+	o, err := n.propose(ctx, fsm.ReopenSession(s, owner, n.sessionLimit(ctx)))
 	if err != nil {
 		return driver.Session{}, err
 	}
@@ -47,16 +39,6 @@ func (n *Node) OpenSession(ctx context.Context, s driver.Session) (driver.Sessio
 // sessionLimit is the limit for a command that opens a session. The expired sessions of this node don't count.
 func (n *Node) sessionLimit(ctx context.Context) int {
 	return min(overdue.Raise(ctx, n.cfg.MaxSessions), mostSessions)
-}
-
-// refuseExpired refuses an id whose session has expired, as the rules before version 4 do.
-func (n *Node) refuseExpired(id driver.SessionID) error {
-	_, missing := n.machine.Session(id)
-	if missing == nil || missing.Reason != errdefs.SessionExpired {
-		return nil
-	}
-	missing.Hint = "go on under a new id, or upgrade the last node: then the id can be used again"
-	return missing
 }
 
 // Session implements driver.Registry. It's read from memory.
@@ -129,10 +111,9 @@ func (n *Node) ClaimProcess(ctx context.Context, p driver.ProcessRecord) (driver
 	return *o.Process, nil
 }
 
-// processOwner returns the owner that goes into the records of this node's processes. Rules before
-// version 3 have no such field.
+// processOwner returns the owner that goes into the records of this node's processes.
 func (n *Node) processOwner() driver.Owner {
-	if level, _ := n.machine.Level(); n.membership == nil || level < 3 {
+	if n.membership == nil {
 		return driver.Owner{}
 	}
 	self, _ := n.Self()

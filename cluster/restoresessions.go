@@ -13,7 +13,6 @@ import (
 	"github.com/snakepit-go/snakepit/cluster/internal/tables"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
-	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -49,9 +48,7 @@ func (n *Node) RestoreSessions(ctx context.Context, backup io.Reader, how driver
 // RestoreSessionsWith is [Node.RestoreSessions] that also takes a backup with memory. The checkpoints of the
 // chosen sessions are in store before the first session is written. A further error is disk_full.
 func (n *Node) RestoreSessionsWith(ctx context.Context, backup io.Reader, how driver.SessionRestore, store checkpoint.Archiver) (driver.RestoreCounts, error) {
-	const keepOpenSessions = false
-	sample := fsm.RestoreSession(&fsm.Session{}, 0, keepOpenSessions) // only for checkRules; it is never proposed
-	if err := firstOf(n.check(ctx), n.checkRules(sample)); err != nil {
+	if err := n.check(ctx); err != nil {
 		return driver.RestoreCounts{}, err
 	}
 	b, err := readBackup(backup, backupBytesBesides+int64(n.cfg.MaxSessions)*backupBytesPerSession)
@@ -61,11 +58,6 @@ func (n *Node) RestoreSessionsWith(ctx context.Context, backup io.Reader, how dr
 	rows, err := chooseSessions(b.snapshot, how.Only)
 	if err != nil {
 		return driver.RestoreCounts{}, err
-	}
-	if slices.ContainsFunc(rows, func(row *fsm.Session) bool { return row.Memory != nil }) {
-		if err := n.checkMemoryRules(); err != nil {
-			return driver.RestoreCounts{}, err
-		}
 	}
 	r := &sessionRestore{node: n, how: how, counts: driver.RestoreCounts{Total: uint64(len(rows))}}
 	if err := r.importMemory(ctx, b, store, rows); err != nil {
@@ -117,8 +109,7 @@ func (n *Node) exceedEpochsOf(ctx context.Context, s *fsm.Snapshot) error {
 		return openError(n.cfg.Dir, err)
 	}
 	raise := fsm.RaiseGeneration(s.Generation() + 1)
-	level, _ := n.machine.Level()
-	raise.GetRaiseGeneration().LogIsWhole = level >= replicated.MemoryRules // earlier rules have no such field
+	raise.GetRaiseGeneration().LogIsWhole = true
 	_, err := n.propose(ctx, raise)
 	return err
 }

@@ -76,12 +76,3 @@ func TestRefusedRestoreChangesNoSession(t *testing.T) {
 		}
 	})
 }
-
-func TestSessionsAreNotRestoredUnderOlderRules(t *testing.T) {
-	t.Parallel()
-	inPreparedBubble(t, 2, func(r *rig) { r.nodes["n1"].rules = 3 }, func(r *rig) {
-		backup, _ := r.backupOf(1)
-		_, err := r.nodes["n2"].RestoreSessions(r.Context(), bytes.NewReader(backup), driver.SessionRestore{Replace: true})
-		wantReason(r, err, errdefs.VersionMismatch)
-	})
-}

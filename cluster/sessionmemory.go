@@ -10,8 +10,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/replicated"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
-	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 // Memories gives the host the records of the sessions' memory. Until the node is ready, its reads may be
@@ -63,7 +61,7 @@ func (r memoryRegistry) SetMemory(ctx context.Context, id driver.SessionID, epoc
 	if err := firstOf(driver.ValidateSessionID(id), next.Validate()); err != nil {
 		return err
 	}
-	_, err := r.propose(ctx, tables.SetMemory(id, epoch, from, next))
+	_, err := r.node.propose(ctx, tables.SetMemory(id, epoch, from, next))
 	return err
 }
 
@@ -78,7 +76,7 @@ func (r memoryRegistry) PatchMemory(ctx context.Context, id driver.SessionID, ep
 	if err := firstOf(driver.ValidateSessionID(id), next.Validate()); err != nil {
 		return err
 	}
-	_, err := r.propose(ctx, tables.PatchMemory(id, epoch, from, change, next))
+	_, err := r.node.propose(ctx, tables.PatchMemory(id, epoch, from, change, next))
 	return err
 }
 
@@ -87,7 +85,7 @@ func (r memoryRegistry) SetNodes(ctx context.Context, id driver.SessionID, manif
 	if err := firstOf(driver.ValidateSessionID(id), checkpoint.Record{Nodes: nodes}.Validate()); err != nil {
 		return err
 	}
-	_, err := r.propose(ctx, tables.SetMemoryNodes(id, manifest, nodes))
+	_, err := r.node.propose(ctx, tables.SetMemoryNodes(id, manifest, nodes))
 	return err
 }
 
@@ -96,7 +94,7 @@ func (r memoryRegistry) CopySession(ctx context.Context, from driver.SessionID, 
 	if err := firstOf(driver.ValidateSessionID(from), driver.ValidateSessionID(to)); err != nil {
 		return driver.Session{}, err
 	}
-	o, err := r.propose(ctx, tables.OpenCopy(from, epoch, to, r.node.sessionLimit(ctx), time.Now()))
+	o, err := r.node.propose(ctx, tables.OpenCopy(from, epoch, to, r.node.sessionLimit(ctx), time.Now()))
 	if err != nil {
 		return driver.Session{}, err
 	}
@@ -110,21 +108,4 @@ func (r memoryRegistry) rowOf(s *fsm.Session) checkpoint.Row {
 		row.Owner = s.Owner.Node
 	}
 	return row
-}
-
-func (r memoryRegistry) propose(ctx context.Context, c *snakepitv1.RegistryCommand) (fsm.Outcome, error) {
-	if err := firstOf(r.node.check(ctx), r.node.checkMemoryRules()); err != nil {
-		return fsm.Outcome{}, err
-	}
-	return r.node.propose(ctx, c)
-}
-
-// checkMemoryRules fails while a member runs a program that knows no records of memory.
-func (n *Node) checkMemoryRules() error {
-	if level, _ := n.machine.Level(); level >= replicated.MemoryRules {
-		return nil
-	}
-	e := errdefs.New(errdefs.VersionMismatch, "session memory needs all nodes upgraded, and a node runs an earlier program; nothing was written")
-	e.Hint = "upgrade or remove that node; `snakepit cluster status` shows each node's version"
-	return e
 }

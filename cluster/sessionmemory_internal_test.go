@@ -149,19 +149,6 @@ func TestRestoredSessionsNameNoCheckpointAndOthersKeepTheirs(t *testing.T) {
 	})
 }
 
-func TestBackupWithMemoryChangesNothingUnderOlderRules(t *testing.T) {
-	t.Parallel()
-	var backup *bytes.Reader
-	inBubble(t, 1, func(r *rig) { backup = r.backupWithMemory("with memory") })
-	inPreparedBubble(t, 2, func(r *rig) { r.nodes["n1"].rules = replicated.MemoryRules - 1 }, func(r *rig) {
-		counts, err := r.nodes["n2"].RestoreSessions(r.Context(), backup, driver.SessionRestore{})
-		wantReason(r, err, errdefs.VersionMismatch)
-		if counts.Restored != 0 {
-			r.Errorf("%+v", counts)
-		}
-	})
-}
-
 func TestRecoveredNodeDoubtsItsRecords(t *testing.T) {
 	t.Parallel()
 	inPreparedBubble(t, 2, onDisk(t.TempDir()), func(r *rig) {

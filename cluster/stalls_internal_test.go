@@ -73,17 +73,6 @@ func TestNextLeaderWaitsForALongerLease(t *testing.T) {
 	}
 }
 
-func TestLeaseDoesNotGrowUnderOlderRules(t *testing.T) {
-	t.Parallel()
-	inPreparedBubble(t, 3, func(r *rig) { allowingStalls(r); r.nodes["n1"].rules = 3 }, func(r *rig) {
-		r.stalled("n2", time.Second, time.Minute)
-		time.Sleep(2 * time.Second)
-		if left := r.nodes["n2"].LeaseLeft(); left == 0 || left > leaseTTL {
-			r.Errorf("its lease lasts for %s, which a leader of the older version wouldn't wait for", left)
-		}
-	})
-}
-
 func TestStartWaitsForTheLongerLeaseOfTheStartBefore(t *testing.T) {
 	t.Parallel()
 	inPreparedBubble(t, 3, allowingStalls, func(r *rig) {

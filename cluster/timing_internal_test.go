@@ -54,18 +54,6 @@ func TestSlowerTimingsFailOverAsMuchLater(t *testing.T) {
 	}
 }
 
-func TestNodeOfAnotherTimingIsNotLetInUnderOlderRules(t *testing.T) {
-	t.Parallel()
-	inPreparedBubble(t, 2, func(r *rig) { r.nodes["n2"].rules, r.nodes["n1"].rules = 3, 3 }, func(r *rig) {
-		r.add("n3")
-		r.timing = TimingSlow
-		wantReason(r, r.tryStart("n3", 10*time.Second), errdefs.InvalidConfig)
-		r.timing = TimingLAN
-		r.nodes["n3"].memory = newMemory()
-		r.start("n3")
-	})
-}
-
 func TestTimingIsChangedOnOneNodeAfterTheOther(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -11,7 +11,7 @@ import (
 // PublishTools implements driver.ToolRegistry. It stores the sets of tools that aren't stored yet, and
 // then offers all of them. Other nodes see either all the new tools or the former tools. A node offers
 // at most 32,768 tools of any number of pools, in at most 64 sets of about 64 KiB, so 4 MiB in all.
-// While a node runs a program of rules before version 4, the limit is 4,096 tools. Where nothing has
+// Where nothing has
 // changed, nothing is written. Errors: payload_too_large; invalid_arguments; fenced while the node
 // isn't registered; queue_full when all nodes together offer too much; those of a write.
 func (n *Node) PublishTools(ctx context.Context, tools []driver.OfferedTool) error {

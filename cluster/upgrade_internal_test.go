@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/reflect/protorange"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
@@ -22,20 +23,8 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// expiredID is the id of a session that oldWrites has opened on a node and that has expired.
-func expiredID(on string) driver.SessionID { return driver.SessionID("expired-on-" + on) }
-
-// newWrites are what only version 4 of the rules has.
-func newWrites(r *rig, on string) map[string]error {
-	n := r.nodes[on]
-	ctx, cancel := soon()
-	defer cancel()
-	_, reopened := n.OpenSession(ctx, driver.Session{ID: expiredID(on), Pool: "ml"})
-	return map[string]error{"expired id": reopened}
-}
-
-// version3Writes are what came with version 3.
-func version3Writes(r *rig, on string) map[string]error {
+// memberWrites are the writes of a member.
+func memberWrites(r *rig, on string) map[string]error {
 	n := r.nodes[on]
 	ctx, cancel := soon()
 	defer cancel()
@@ -54,10 +43,10 @@ func version3Writes(r *rig, on string) map[string]error {
 	return all
 }
 
-// oldWrites are what version 3 has as well.
+// oldWrites are writes that oldRules has.
 func oldWrites(r *rig, on string, round int) {
 	r.Helper()
-	for what, err := range version3Writes(r, on) {
+	for what, err := range memberWrites(r, on) {
 		if err != nil {
 			r.Errorf("%s on %s: %v", what, on, err)
 		}
@@ -85,16 +74,10 @@ func oldWrites(r *rig, on string, round int) {
 	if err := n.CloseSession(ctx, s.ID, false); err != nil {
 		r.Errorf("close on %s: %v", on, err)
 	}
-	if _, missing := n.Session(ctx, expiredID(on)); errdefs.ReasonOf(missing) == errdefs.SessionNotFound {
-		r.open(on, string(expiredID(on)))
-		if err := n.CloseSession(ctx, expiredID(on), true); err != nil {
-			r.Errorf("expire on %s: %v", on, err)
-		}
-	}
 }
 
-// oldRules is the last version of the rules that has none of newWrites.
-const oldRules = 3
+// oldRules is the oldest version of the rules that a running node may have.
+const oldRules = replicated.OldestLiveRules
 
 // TestClusterIsUpgradedNodeByNode runs nodes of the rules before beside those of now:
 // whoever leads, and whoever asks.
@@ -109,7 +92,6 @@ func TestClusterIsUpgradedNodeByNode(t *testing.T) {
 		for round := range 4 {
 			for _, name := range r.names {
 				oldWrites(r, name, round)
-				r.wantNew(name, round == 3)
 			}
 			if round == 3 {
 				break
@@ -130,55 +112,6 @@ func TestClusterIsUpgradedNodeByNode(t *testing.T) {
 		}
 		r.nodes["n1"].Node = nil
 		wantReason(r, r.tryStart("n1", 5*time.Second), errdefs.VersionMismatch)
-	})
-}
-
-func (r *rig) wantNew(name string, works bool) {
-	r.Helper()
-	before := r.nodes[name].raft.LastIndex()
-	for what, err := range newWrites(r, name) {
-		switch {
-		case works && err != nil:
-			r.Errorf("%s on %s: %v", what, name, err)
-		case !works && errdefs.ReasonOf(err) != errdefs.VersionMismatch && errdefs.ReasonOf(err) != errdefs.SessionExpired:
-			r.Errorf("%s on %s, where not all know it: %v", what, name, err)
-		}
-	}
-	if after := r.nodes[name].raft.LastIndex(); !works && after > before+1 { // others may have written
-		r.Errorf("what is refused went from %d to %d of the log", before, after)
-	}
-}
-
-// memoryWrites are what came with version 6. They use a new session.
-func memoryWrites(r *rig, on, id string) map[string]error {
-	s, memories, record := r.open(on, id), r.nodes[on].Memories(), sleeping()
-	all := map[string]error{"record": memories.SetMemory(r.Context(), s.ID, s.Epoch, checkpoint.Hash{}, record)}
-	all["nodes"] = memories.SetNodes(r.Context(), s.ID, record.Manifest, []string{on})
-	_, all["copy"] = memories.CopySession(r.Context(), s.ID, s.Epoch, s.ID+"-copy")
-	return all
-}
-
-func TestSessionMemoryWaitsForTheLastNodesUpgrade(t *testing.T) {
-	t.Parallel()
-	inPreparedBubble(t, 3, func(r *rig) { r.nodes["n1"].rules = replicated.MemoryRules - 1 }, func(r *rig) {
-		r.voters(3)
-		for what, err := range memoryWrites(r, "n2", "before") {
-			if errdefs.ReasonOf(err) != errdefs.VersionMismatch || !strings.Contains(err.Error(), "session memory needs all nodes upgraded") {
-				r.Errorf("%s, beside an older node: %v", what, err)
-			}
-		}
-		for _, record := range r.records("n2") {
-			if highest := highestField(r, record); highest >= 150 {
-				r.Errorf("a snapshot has field %d: %v", highest, record)
-			}
-		}
-		r.upgrade("n1")
-		r.eventually(5*time.Second, "the rules are raised", func() bool { return r.nodes["n2"].Overview().Level >= replicated.MemoryRules })
-		for what, err := range memoryWrites(r, "n2", "after") {
-			if err != nil {
-				r.Errorf("%s, after the upgrade: %v", what, err)
-			}
-		}
 	})
 }
 
@@ -227,6 +160,18 @@ func TestRulesAreRaisedWithoutAnotherElection(t *testing.T) {
 	})
 }
 
+func TestNodeOfTooOldAProgramIsRefusedWithTheStep(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 1, func(r *rig) {
+		old := fsm.Member{ID: newUUID(), Address: "x:1", MinVersion: 1, MaxVersion: oldRules - 1}
+		err := join(r.Context(), r.nodes["n1"].Node, fsm.MemberToWire(old), "")
+		wantReason(r, err, errdefs.VersionMismatch)
+		if !strings.Contains(err.Error(), "version 1.1 first") {
+			r.Errorf("it names no step: %v", err)
+		}
+	})
+}
+
 // upgrade ends a node in good order and starts a program of the latest rules there.
 func (r *rig) upgrade(name string) {
 	r.Helper()
@@ -239,7 +184,7 @@ func (r *rig) upgrade(name string) {
 }
 
 // What is done at the level before has nothing that a program of that level wouldn't
-// know: all that came later has numbers from 90 on.
+// know: all that came later has numbers from 180 on.
 func TestSnapshotOfALowerLevelHasNothingNewer(t *testing.T) {
 	t.Parallel()
 	inPreparedBubble(t, 2, func(r *rig) {
@@ -250,12 +195,11 @@ func TestSnapshotOfALowerLevelHasNothingNewer(t *testing.T) {
 		time.Sleep(time.Second)
 		for _, name := range r.names {
 			oldWrites(r, name, 0)
-			r.wantNew(name, false)
 			r.open(name, "stays-"+name)
 		}
 		records := r.records("n1")
 		for _, record := range records {
-			if highest := highestField(r, record); highest >= 90 {
+			if highest := highestField(r, record); highest >= 180 {
 				r.Errorf("it has field %d: %v", highest, record)
 			}
 		}

@@ -49,9 +49,6 @@ func (r *routes) forwarded() uint64 {
 
 // open runs a call on the node that it belongs to, and waits while there is none.
 func (r *routes) open(ctx context.Context, c *Call) error {
-	if err := r.host.callIDs.CheckJob(c.op); err != nil {
-		return err
-	}
 	c.isClaimed = c.op.RunsOnce() && r.host.callIDs.ClaimsSuffice() && r.host.callIDs.Claims(ctx, c.req)
 	if !c.req.Input {
 		c.retryStart = func(recv context.Context) error { return r.openAgain(recv, ctx, c) }

@@ -10,9 +10,6 @@ import (
 )
 
 const (
-	// RulesVersion is the last version of the rules without records and claims. This program knows
-	// later versions too.
-	RulesVersion = 4
 	// MaxEntry is the size of the largest entry, in bytes.
 	MaxEntry = 256 << 10
 	// MaxCommands is how many commands one entry may have.

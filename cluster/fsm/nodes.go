@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/replicated"
@@ -166,6 +167,16 @@ func NodeRemoved(id string) *errdefs.Error {
 func WrongLevel(id string, from, to, level uint32) *errdefs.Error {
 	e := errdefs.New(errdefs.VersionMismatch, "node %q knows versions %d to %d of the registry's rules, and the cluster is at %d", names.Cut(id), from, to, level)
 	e.Hint = "start a program of the cluster's version there"
+	return e
+}
+
+// CheckProgram fails with version_mismatch if a node's program is too old to run beside this one.
+func (m *Member) CheckProgram() error {
+	if m.MaxVersion >= replicated.OldestLiveRules {
+		return nil
+	}
+	e := errdefs.New(errdefs.VersionMismatch, "node %q runs a program that is too old for a cluster with this version", names.Cut(cmp.Or(m.Name, m.ID)))
+	e.Hint = "upgrade all nodes to version 1.1 first, or stop them all and start them with the new version"
 	return e
 }
 

@@ -27,6 +27,10 @@ func (l *Leader) Admit(ctx context.Context, r *snakepitv1.JoinRequest) (*snakepi
 	if err := l.checkJoin(m, r); err != nil {
 		return nil, err
 	}
+	// A node judges the leader's program by the leader's row, so the leader replaces an old row of its own first.
+	if own := l.Machine.Member(l.ID); m.ID != l.ID && own != nil && own.CheckProgram() != nil {
+		return nil, errdefs.New(errdefs.NotLeader, "the leader hasn't registered its own start yet")
+	}
 	// Run may not have raised the generation yet, and a node serves sessions as soon as it's registered.
 	if err := l.raiseGeneration(ctx); err != nil {
 		return nil, err
@@ -39,13 +43,6 @@ func (l *Leader) Admit(ctx context.Context, r *snakepitv1.JoinRequest) (*snakepi
 	}
 	if err := l.makeRoomFor(ctx, m); err != nil {
 		return nil, err
-	}
-	level, _ := l.Machine.Level()
-	if level < 3 {
-		m.RehomeAfter = 0
-	}
-	if level < leaseLengthLevel {
-		m.LeaseLength = 0
 	}
 	l.NoteAddress(m.ID, m.Address) // Raft is about to send to it
 	if err := l.addServer(ctx, m); err != nil {
@@ -129,7 +126,11 @@ func (l *Leader) checkJoin(m fsm.Member, r *snakepitv1.JoinRequest) error {
 		e := errdefs.New(errdefs.PermissionDenied, "node %q shows no token that lets it join: it has none, or one that isn't known here, has been used, or is too old", names.Cut(m.ID))
 		e.Hint = "`snakepit cluster token` on a member makes one, for --join-token; each lasts a day"
 		return e
-	case m.MaxVersion < level || m.MinVersion > level:
+	}
+	if err := m.CheckProgram(); err != nil {
+		return err
+	}
+	if m.MaxVersion < level || m.MinVersion > level {
 		return fsm.WrongLevel(m.ID, m.MinVersion, m.MaxVersion, level)
 	}
 	return l.checkReplacement(row, m, r.GetSucceeds())

@@ -11,7 +11,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/fsm"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -175,9 +174,7 @@ func (l *Leader) raiseGeneration(ctx context.Context) error {
 		return nil
 	}
 	raise := fsm.RaiseGeneration(generation)
-	if level, _ := l.Machine.Level(); level >= replicated.MemoryRules { // earlier rules have no such field
-		raise.GetRaiseGeneration().LogIsWhole = len(l.Servers()) > 1
-	}
+	raise.GetRaiseGeneration().LogIsWhole = len(l.Servers()) > 1
 	_, err := l.Propose(ctx, raise)
 	return err
 }

@@ -9,10 +9,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 )
 
-// leaseLengthLevel is the version of the rules from which each node has its own length of
-// leases. Below that version, all nodes have the leader's Config.Lease.
-const leaseLengthLevel = 4
-
 // LeaseExpiry is when a leader may be sure that a lease has ended whose renewal it received at
 // an instant of its clock. Clocks may be 10 % off: 1.25 s at 1.1 times the true rate is longer
 // than 1 s at 0.9.
@@ -46,9 +42,6 @@ func (w *nodeLease) grant(received, wanted time.Duration) {
 // must wait for the leases that this leader has granted. A longer lease is granted only after it's
 // recorded. A shorter length is recorded only after the longer leases have run down to it.
 func (l *Leader) recordLeaseLengths(ctx context.Context) {
-	if level, _ := l.Machine.Level(); level < leaseLengthLevel {
-		return
-	}
 	for _, row := range l.Machine.Members() {
 		w, length := l.nextLeaseLength(row)
 		if w == nil {
@@ -83,11 +76,10 @@ func (l *Leader) nextLeaseLength(row *fsm.Member) (*nodeLease, time.Duration) {
 // KnowsLeaseLengths reports whether the registry has the length of every lease that may still
 // last. Only then can nodes of different timings lead each other.
 func (l *Leader) KnowsLeaseLengths() bool {
-	level, _ := l.Machine.Level()
 	for _, row := range l.Machine.Members() {
 		if row.Serves() && row.LeaseLength == 0 {
 			return false
 		}
 	}
-	return level >= leaseLengthLevel
+	return true
 }

@@ -94,6 +94,9 @@ func (l *Leader) holder(r *snakepitv1.RenewRequest) (*nodeLease, error) {
 		row.Incarnation != r.GetIncarnation(), w.incarnation != r.GetIncarnation():
 		return nil, errdefs.New(errdefs.Fenced, "node %q has no lease under incarnation %d any more", r.GetId(), r.GetIncarnation())
 	}
+	if err := row.CheckProgram(); err != nil {
+		return nil, err
+	}
 	return w, nil
 }
 
@@ -112,7 +115,6 @@ func (l *Leader) updateStatuses(ctx context.Context) {
 // that said that it pauses, and hasn't ended within that time, goes on as before.
 func (l *Leader) statusChanges() []*snakepitv1.RegistryCommand {
 	now := l.Now()
-	level, _ := l.Machine.Level()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var all []*snakepitv1.RegistryCommand
@@ -128,7 +130,7 @@ func (l *Leader) statusChanges() []*snakepitv1.RegistryCommand {
 		switch {
 		case row.Status != to:
 			all = append(all, fsm.SetNodeStatus(row.ID, row.Incarnation, to, l.term))
-		case row.RehomeAfter != w.rehomeAfter && level >= 3:
+		case row.RehomeAfter != w.rehomeAfter:
 			all = append(all, fsm.SetRehomeAfter(driver.Owner{Node: row.ID, Incarnation: row.Incarnation}, w.rehomeAfter, l.term))
 		}
 	}

@@ -83,9 +83,7 @@ type ClaimReader interface {
 	Others() []string
 	// Label is a member's name for people.
 	Label(id string) string
-	// Supported is false while a member runs a program that knows no claims.
-	Supported() bool
-	// Covers is false if such a member may have run a call within the given time, or if this node
+	// Covers is false if a call may have run without a claim within the given time, or if this node
 	// hasn't caught up, and so can't tell.
 	Covers(time.Duration) bool
 	// Find returns the claim of an id, as far as this node has heard.

@@ -61,8 +61,8 @@ func TestCertificateGetsRightsAgainWithoutTheRegistry(t *testing.T) {
 		}
 		grant(a, access.Admin)
 		grant(b, access.Admin)
-		a.link.fault.Store(errdefs.New(errdefs.VersionMismatch, "not now"))
-		revoke(t, a, "")
+		a.link.fault.Store(errdefs.New(errdefs.NoQuorum, "not now"))
+		revoke(t, a, errdefs.NoQuorum)
 		grant(a, access.Read)
 		want(a, access.Read)
 		a.link.fault.Store(nil)

@@ -93,12 +93,10 @@ func (s *Set) Revoke(ctx context.Context, name string) (Outcome, error) {
 	isKnown = s.removeFile(name) == nil || isKnown // a shared token needn't have a file
 	err := s.tables.revoke(ctx, all)
 	switch {
-	case !isKnown && (err == nil || errdefs.ReasonOf(err) == errdefs.VersionMismatch):
+	case !isKnown && err == nil:
 		e := errdefs.New(errdefs.InvalidArguments, "no token %q in the cluster, or in %s", name, s.cfg.Dir.Folder())
 		e.Hint = "check the name; a node that has its own token of that name revokes it as soon as it hears of this"
 		return Outcome{}, e
-	case errdefs.ReasonOf(err) == errdefs.VersionMismatch:
-		return Outcome{Warning: "a node runs an older version, so the other nodes accept their tokens of that name until all are upgraded: revoke it on each"}, nil
 	case err != nil:
 		cause := errdefs.Of(err)
 		e := errdefs.New(cause.Reason, "token %s is revoked on this node, but other nodes may still accept it: %s", name, cause.Message)

@@ -4,7 +4,7 @@
 // One table has the shared tokens by name. The other has the ids of revoked tokens. A revocation is
 // never undone, so a node refuses each id that it has ever seen revoked, and writes those that the
 // registry lacks. That one rule covers a token file that was copied to other nodes, a revocation
-// without a majority or on a stopped node, a cluster that still has older nodes, and a restored
+// without a majority or on a stopped node, and a restored
 // backup.
 //
 // No node knows the others' own files, so a revocation also has an id for the name and the time. It

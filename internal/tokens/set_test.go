@@ -224,24 +224,22 @@ func TestWipedNodeRevokesNothing(t *testing.T) {
 }
 
 func TestChangesThatCannotBeWrittenHoldHereAndArePassedOnAfterARestart(t *testing.T) {
-	for fault, ofRevoke := range map[errdefs.Reason]errdefs.Reason{errdefs.NoQuorum: errdefs.NoQuorum, errdefs.VersionMismatch: ""} {
-		synctest.Test(t, func(t *testing.T) {
-			a, b := twoNodes(t)
-			first := create(t, b)
-			a.link.fault.Store(errdefs.New(fault, "not now"))
-			revoke(t, a, ofRevoke)
-			second := create(t, a)
-			wantRoles(t, first, "- call", a, b)
-			wantRoles(t, second, "call -", a, b)
-			if len(a.Warnings()) != 1 {
-				t.Errorf("warnings: %q", a.Warnings())
-			}
-			a.stop()
-			a.start(t, b.link.RecordStore)
-			wantRoles(t, first, "- -", a, b)
-			wantRoles(t, second, "call call", a, b)
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		a, b := twoNodes(t)
+		first := create(t, b)
+		a.link.fault.Store(errdefs.New(errdefs.NoQuorum, "not now"))
+		revoke(t, a, errdefs.NoQuorum)
+		second := create(t, a)
+		wantRoles(t, first, "- call", a, b)
+		wantRoles(t, second, "call -", a, b)
+		if len(a.Warnings()) != 1 {
+			t.Errorf("warnings: %q", a.Warnings())
+		}
+		a.stop()
+		a.start(t, b.link.RecordStore)
+		wantRoles(t, first, "- -", a, b)
+		wantRoles(t, second, "call call", a, b)
+	})
 }
 
 func TestRevocationOnAStoppedNodeIsPassedOnAtItsStart(t *testing.T) {
@@ -312,7 +310,7 @@ func TestCertificateThatTwoNodesWereGivenSettlesOnOneFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := twoNodes(t)
 		for n, role := range map[*node]access.Role{a: access.Read, b: access.Admin} {
-			n.link.fault.Store(errdefs.New(errdefs.VersionMismatch, "not now"))
+			n.link.fault.Store(errdefs.New(errdefs.NoQuorum, "not now"))
 			_, err := n.Create(t.Context(), access.Token{Name: "shop", Role: role, Certificate: true})
 			check(t, err)
 		}

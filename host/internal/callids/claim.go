@@ -23,7 +23,7 @@ const (
 
 // Claims reports whether a request's id is claimed before its call runs.
 func (t *Table) Claims(ctx context.Context, r driver.Request) bool {
-	return t.cfg.Claims != nil && t.cfg.Claims.Supported() && !t.engine.IsLocal(ctx, r)
+	return t.cfg.Claims != nil && !t.engine.IsLocal(ctx, r)
 }
 
 // ClaimsSuffice reports whether the registry knows of every id that another node may have.

@@ -34,14 +34,6 @@ const (
 // Jobs counts the unfinished jobs on this node.
 func (t *Table) Jobs() int { return int(t.jobs.Load()) }
 
-// CheckJob refuses an operation on a job while a node may ignore it.
-func (t *Table) CheckJob(op calls.Op) error {
-	if !op.GivesState() || t.cfg.Claims == nil || t.cfg.Claims.Supported() {
-		return nil
-	}
-	return errdefs.New(errdefs.Unimplemented, "jobs need all nodes of the cluster to be upgraded; this request has done nothing")
-}
-
 // startJob runs a new call in the background, and answers with its state.
 func (l *lookup) startJob(a admission) (Reading, error) {
 	run := a.run

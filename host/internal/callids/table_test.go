@@ -269,13 +269,13 @@ type oneClaim struct {
 	claim replicated.Claim
 }
 
-func (c oneClaim) Supported() bool                           { return false }
 func (c oneClaim) Find(replicated.ClaimKey) replicated.Claim { return c.claim }
 
 func TestResultOfARunWhoseClaimWasReplacedIsNotGiven(t *testing.T) {
+	isLocal := func(context.Context, driver.Request) bool { return true }
 	inBubble(t, func(r *rig) {
 		for claim, want := range map[replicated.Claim]string{{}: "first", {Ticket: 7, Digest: 2}: "first", {Ticket: 8}: "first", {Ticket: 8, Digest: 2}: ""} {
-			r.Table = callids.New(callids.Config{ResultMemory: 1 << 20, Claims: oneClaim{claim: claim}}, callids.Engine{}, r.sessions)
+			r.Table = callids.New(callids.Config{ResultMemory: 1 << 20, Claims: oneClaim{claim: claim}}, callids.Engine{IsLocal: isLocal}, r.sessions)
 			r.Kept().Add(replicated.ClaimKeyOf("order"), &keptresults.Result{Result: []byte("first"), Run: 7}, time.Hour)
 			if got, err := r.call(driver.Request{Tool: driver.Result, CallID: "order"}); got != want {
 				r.Errorf("with %+v: %q, %v", claim, got, err)

@@ -79,7 +79,7 @@ func (n *Node) copyResults(ctx context.Context) {
 }
 
 func (n *Node) resultReceivers() []driver.Owner {
-	if n.cfg.Knobs.CallIDs == "memory" || !n.Quorum() || !n.registry().Claims().Supported() {
+	if n.cfg.Knobs.CallIDs == "memory" || !n.Quorum() {
 		return nil
 	}
 	return n.registry().OtherOwners()
