@@ -179,7 +179,6 @@ type Settings struct {
 	SandboxRead       []string
 	SandboxPreload    []string
 	SandboxNamespaces string
-	SandboxHostPaths  bool
 	SandboxCPUTime    time.Duration
 	SandboxFileSize   int64
 	SandboxFolderSize int64

@@ -66,6 +66,9 @@ func (t *table) unknown(name string, others ...string) string {
 	if why := whyGone(canonical(name)); why != "" {
 		return why
 	}
+	if canonical(name) == "sandbox_host_paths" {
+		return "the knob sandbox_host_paths is gone: remove it, and let a cell pass a file's content to a host tool instead of its path"
+	}
 	if k, key, ok := t.element(name); ok {
 		return fmt.Sprintf("%s is a map, and set as a whole here: %s: {%s: …}, or as text a JSON object", k.Name, k.Name, clip(key))
 	}

@@ -26,11 +26,6 @@ func sandboxKnobs() []Knob {
 			slot: in(func(s *Settings) *string { return &s.SandboxNamespaces }),
 		},
 		{
-			Name: "sandbox_host_paths", Kind: Bool, Default: "false", Scope: OfPool, Layer: layer, Effect: ByWorkers,
-			Text: "Whether the interpreter's cells see each folder under the path that it has on the machine, instead of `/sandbox/files` and a `/tmp` of their own. A host tool can then open a cell's absolute path, and a readable folder below `/tmp` is no link. The path of the session's folder then changes with each worker.",
-			slot: in(func(s *Settings) *bool { return &s.SandboxHostPaths }),
-		},
-		{
 			Name: "sandbox_cpu_time", Kind: Duration, Default: "1m", Min: "1s", Max: "720h", Words: []Word{{"unlimited", Forever}}, Scope: OfPool, Layer: layer, Effect: ByWorkers,
 			Text: "How much CPU time the processes in a sandbox may use from the start of one call to the start of the next. The time for writing and loading a checkpoint doesn't count, and an idle worker may use 2 % of a CPU. The interpreter's copies for a rollback do count. Unless you set it, it doesn't apply to an interpreter's cell that has a `timeout`.",
 			slot: in(func(s *Settings) *time.Duration { return &s.SandboxCPUTime }),

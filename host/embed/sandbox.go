@@ -39,7 +39,6 @@ func addSandbox(pc *pool.Config, p config.Pool) error {
 		FolderSize: unbounded(k.SandboxFolderSize, config.Unlimited, 0),
 		Output:     unbounded(k.SandboxOutput, config.Unlimited, 0),
 		Supervised: isInterpreter,
-		HostPaths:  isInterpreter && k.SandboxHostPaths,
 	}.String()
 	return nil
 }

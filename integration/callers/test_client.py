@@ -19,7 +19,6 @@ import numpy as np
 import pydantic
 import pytest
 from hosts import PROGRAM, free_address, until
-
 from snakepit import AsyncClient, Client, File, errors
 from snakepit.client import Progress
 

@@ -12,7 +12,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from hosts import PROGRAM, TOOLS, Host, Log, free_address, until
-
 from snakepit import AsyncClient, Client, errors
 
 PROGRAMS = {"current": PROGRAM, "released": os.environ["CALLERS_RELEASE"]}
@@ -275,3 +274,5 @@ def test_jobs_by_the_port_of_a_cluster_without_a_database_name_the_knob():
             client.submit("add", {"a": 1, "b": 2})
         with pytest.raises(errors.InvalidError, match="job_database"):
             client.call("plan_in_loop", name="files")
+
+

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 from hosts import Host
-
 from snakepit import AsyncClient, Client, errors
 from snakepit.client import AsyncInterpreter, CellResult, Interpreter
 

@@ -10,7 +10,6 @@ import numpy as np
 import pandas as pd
 import pytest
 from hosts import Host, until
-
 from snakepit import AsyncClient, Client, errors
 from snakepit.client import Progress
 

@@ -10,7 +10,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from hosts import Host
-
 from snakepit import AsyncClient, Client, errors
 from snakepit.client import _mux, _muxes
 

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 from hosts import Host, free_address, until
-
 from snakepit import Client, errors
 
 NGINX = """daemon off; master_process off; pid nginx.pid; events {}

@@ -3,26 +3,11 @@
 package interpreter_test
 
 import (
-	"context"
 	"fmt"
-	"os"
 	"testing"
 
-	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
-
-func TestHostToolOpensTheAbsolutePathOfACellWithHostPaths(t *testing.T) {
-	slow.Test(t)
-	t.Parallel()
-	h := newHost(t, "adapter_args=preload=", "host_tools=publish", "sandbox_host_paths=true")
-	h.must(snakepit.Handle(t.Context(), h, "publish", func(_ context.Context, in struct{ Path string }) (string, error) {
-		content, err := os.ReadFile(in.Path)
-		return string(content), err
-	}))
-	h.run("ann", "from pathlib import Path; report = Path('report.txt').absolute(); report.write_text('total')")
-	h.wantTrue("ann", "host.publish(path=str(report)) == 'total'")
-}
 
 func TestRemovedFilesThatAreOnlyMappedCountUnderTheSandboxsNames(t *testing.T) {
 	slow.Test(t)

@@ -30,7 +30,6 @@ type Policy struct {
 	FolderSize int64    `json:"folder_size,omitempty"`
 	Output     int64    `json:"output,omitempty"`     // bytes for one call
 	Supervised bool     `json:"supervised,omitempty"` // the worker is trusted, and confines a child
-	HostPaths  bool     `json:"host_paths,omitempty"` // that child's folders keep their names, and it has no /tmp
 }
 
 // Parse is the inverse of [Policy.String]. It refuses an unknown field and a negative limit, which would limit nothing.

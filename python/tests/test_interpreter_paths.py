@@ -102,18 +102,6 @@ def test_tmp_that_is_readable_as_a_whole_stays_the_machines(top, monkeypatch):
         assert nb.value(f"open('{top}/secret').read()") == "answer = 42"
 
 
-def test_knob_gives_each_folder_its_path_on_the_machine(top):
-    os.mkfifo(top / "data/pipe")
-    with confined({"read": [str(top)], "host_paths": True}) as nb:
-        assert nb.value(TOPS) == [f"{nb.files.parent}/{name}" for name in ("files", "home", "tmp")]
-        nb.value(f"{REFUSAL}\nimport subprocess; top = '{top}'")
-        found = nb.value(
-            "subprocess.getoutput(f'find {top} -name rows.csv'), os.path.realpath(top)"
-        )
-        assert found == [f"{top}/data/rows.csv", str(top)]
-        assert nb.value("refusal(os.open, top + '/data/pipe', os.O_RDWR)") == "EACCES"
-
-
 def test_without_namespaces_the_folders_keep_their_paths():
     with notebook(LANDLOCK) as nb:
         assert nb.value(TOPS) == [f"{nb.files.parent}/{name}" for name in ("files", "home", "tmp")]

@@ -212,7 +212,7 @@ def _enter_namespaces(
     root.add_read_only([*paths, *_DEVICES])
     if needs.socket_folder is not None:
         root.add_writable(Path(needs.socket_folder))
-    if policy.supervised and not policy.host_paths:
+    if policy.supervised:
         own = _add_at_fixed_paths(root, own)
     else:
         for folder in own:

@@ -62,8 +62,6 @@ class Policy:
     """Bytes of output for one call."""
     supervised: bool = False
     """The worker is trusted, and confines a child of its own."""
-    host_paths: bool = False
-    """That child's folders keep their names, and it has no /tmp of its own."""
     newest_abi: int = 0
     """Makes Landlock behave as on an older kernel; only tests set it."""
 
