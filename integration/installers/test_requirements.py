@@ -634,66 +634,20 @@ def test_uv_is_fetched_for_a_constraint_in_its_configuration(bare):
     assert own(bare.ask(packages=["alpha"])) == ["alpha==1.0"]
 
 
-@pytest.mark.parametrize("pin", ["==0.1.0", "~=0.1", ">=0.1", ">=1", "==1.0.0"])
-def test_a_file_may_pin_the_sdk_of_an_earlier_release(either, pin):
-    either.write({"r.txt": f"snakepit-sdk{pin}\n"})
-    built = either.ask(requirements="r.txt")
-    either.run(f"{built['dir']}/bin/python", "-c", "import snakepit")
-
-
 def sdk_of(machine, built):
     return json.loads(machine.run(f"{built['dir']}/bin/python", "-c", LIST))["snakepit-sdk"]
 
 
-@pytest.mark.parametrize(
-    ("pin", "version"),
-    [
-        (">=0.1.0,<0.2.0", "0.1.0+1.2.0"),
-        ("~=1.0.0", "1.0.0+1.2.0"),
-        ("~=1.1.0", "1.1.0+1.2.0"),
-        (">=1.1,<2", "1.2.0"),
-    ],
-)
-def test_a_package_may_pin_the_sdk_of_an_earlier_release(either, pin, version):
-    either.publish("shop", "1.0", f"snakepit_sdk[tls]{pin}")
+def test_the_sdk_is_installed_under_its_own_version(either):
+    either.publish("shop", "1.0", "snakepit_sdk[tls]>=1.1,<2")
     either.publish("cryptography", "1.0")
-    assert sdk_of(either, either.ask(packages=["shop"])) == version
+    assert sdk_of(either, either.ask(packages=["shop"])) == "1.2.0"
 
 
-@pytest.mark.parametrize(
-    ("pin", "wanted"),
-    [("~=1.0.0", "shop"), ("==1.0.0", "shop"), (">=1.1", "shop>=2"), ("<0.2", "shop>=2")],
-)
-def test_a_newer_sdk_holds_no_package_back(either, pin, wanted):
-    either.publish("shop", "1.0")
-    either.publish("shop", "2.0", f"snakepit-sdk{pin}")
-    either.write({"r.txt": f"{wanted}\n"})
-    assert own(either.ask(requirements="r.txt")) == ["shop==2.0"]
-
-
-def test_a_project_with_sources_may_pin_the_sdk_of_an_earlier_release(with_uv):
-    with_uv.publish("shop", "1.0", "snakepit-sdk<=1.0.0")
-    wheel = with_uv.publish("alpha", "1.0", index="wheels")
-    sources = f'[tool.uv.sources]\nalpha = {{path = "{wheel}"}}'
-    needs = "alpha", "shop", "snakepit-sdk<0.2"
-    with_uv.write({"pyproject.toml": project("app", *needs, more=sources)})
-    built = with_uv.ask(project=".")
-    assert (sdk_of(with_uv, built), built.get("warning")) == ("0.1.0+1.2.0", None)
-
-
-def test_no_locked_version_moves_for_its_pin_of_an_earlier_sdk(either):
-    either.publish("alpha", "1.0")
+def test_a_pin_that_excludes_the_sdk_is_a_conflict(either):
     either.publish("shop", "1.0", "snakepit-sdk==1.0.0")
-    either.ask(packages=["shop"], setup=True)
-    either.publish("shop", "2.0")
-    assert own(either.ask(packages=["alpha", "shop"], setup=True)) == ["alpha==1.0", "shop==1.0"]
-
-
-def test_a_pin_of_the_sdk_that_no_release_meets_is_a_conflict_with_the_real_version(either):
-    either.publish("shop", "1.0", "snakepit-sdk>=7")
-    with pytest.raises(BuildError, match=r"snakepit.sdk>=7") as failure:
+    with pytest.raises(BuildError, match=r"snakepit.sdk==1.0.0"):
         either.ask(packages=["shop"])
-    assert "+1.2.0" not in str(failure.value)
 
 
 def test_a_lone_cr_ends_a_line(either):

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from . import deployed, freethreaded, handover, hidden, indexes, private, programs, prune, store
 from .files import files_in, follow_umask, is_landmark, programs_in
-from .fill import TOOLS, Filler
+from .fill import TOOLS, Filler, sdk_wheel
 from .formats import digest, name_of, table_if_any, uv_options_near
 from .ingredients import ingredients_of, reachable_from
 from .installers import (
@@ -24,16 +24,19 @@ from .installers import (
     options_in,
     overridden_index,
 )
-from .keep import keeping
+from .keep import keeping, named_in
 from .local import Locals, Origin, archives_in, content_of, leftovers_in, origin_of
 from .lock import Pins, moved
 from .passwords import anonymous, hosts_only
-from .request import CannotBuildError, InstallError, Request
-from .sdkversion import SdkWheel
+from .request import SDK, CannotBuildError, InstallError, Request
 from .uvlock import UvLock
 from .variables import is_on
 from .versions import fits, normal_pin
 from .wanted import Needs
+
+PIN_OF_SDK = f"the SDK comes with the program: widen a pin of {SDK} that excludes its version"
+    f"the SDK comes with the program: if a pin of {SDK} excludes its version, widen that pin"
+)
 
 
 def build(r: Request, needs: Needs, pins: Pins, series: str, *, can_do_without: bool) -> Path:
@@ -166,7 +169,7 @@ class Build:
     def run(self, overruled: dict[str, str], *, can_do_without: bool) -> None:
         """Fills the folder. overruled is the result of `check_uv_locks`."""
         self.warnings += overruled.values()
-        wheel, installer = SdkWheel(Path(self.request.source), self.scratch), self.installer
+        wheel, installer = sdk_wheel(Path(self.request.source)), self.installer
         start = time.time()
         can_use_pip = not installer.uv and not self.beyond_pip()
         if not installer.uv and (self.beyond_pip() or self.local_sources()):
@@ -191,6 +194,8 @@ class Build:
         except InstallError as e:
             if can_do_without:
                 installer.check_index()
+            if named_in(str(e), [SDK]):
+                e.hint = PIN_OF_SDK
             private.explain(e, self.locks, self.outages)
             if hint_of_python and "grpc" in str(e):
                 e.hint = hint_of_python

@@ -21,7 +21,6 @@ from .installers import Installer
 from .keep import keeping
 from .local import ARCHIVES
 from .request import SDK, InstallError
-from .sdkversion import SdkWheel
 from .uvlock import UvLock
 from .variables import leave_out_dev
 from .versions import applies, normal_pin
@@ -62,7 +61,8 @@ class Filler:
 
     installer: Installer
     needs: Needs
-    wheel: SdkWheel
+    wheel: Path
+    """The SDK."""
     scratch: Path
     """A folder that only this user can read, and that is removed after the build."""
     overruled: set[str]
@@ -103,9 +103,7 @@ class Filler:
 
     def sync(self, d: Document, added: list[str], choices: list[str]) -> None:
         """Installs a document's packages, the SDK and those added."""
-        self.wheel.fitting(
-            lambda: uvsync.sync(self.installer, d, [self.sdk(), *added], choices, self.scratch)
-        )
+        uvsync.sync(self.installer, d, [self.sdk(), *added], choices, self.scratch)
 
     def named_in_file(self) -> list[str]:
         """Gives the lines of the knob requirements' own file, without their options.
@@ -212,7 +210,7 @@ class Filler:
         if versions:
             files += ["-c", self.write("pins.txt", versions + self.installer.own_constraints())]
         named = [p for p in packages if p not in urls]
-        self.wheel.fitting(lambda: self.installer.install(*files, "--", self.sdk(), *named))
+        self.installer.install(*files, "--", self.sdk(), *named)
 
     def against_hashes(self) -> list[str]:
         """Names what `uv sync` has installed from files that the listed hashes exclude."""
@@ -239,10 +237,16 @@ class Filler:
     def sdk(self) -> str:
         """Gives the requirement for the SDK's wheel."""
         extras = ",".join(self.needs.sdk_extras())
-        return f"{SDK}[{extras}] @ {self.wheel.path.as_uri()}" if extras else str(self.wheel.path)
+        return f"{SDK}[{extras}] @ {self.wheel.as_uri()}" if extras else str(self.wheel)
 
     def write(self, name: str, lines: list[str]) -> Path:
         """Writes a file for the installer."""
         path = self.scratch / name
         path.write_text("".join(f"{line}\n" for line in lines), "utf-8")
         return path
+
+
+def sdk_wheel(source: Path) -> Path:
+    """Builds the wheel of the SDK's project, into that folder."""
+    programs.run(sys.executable, source / "build_wheel.py", source, source)
+    return next(source.glob("*.whl"))
