@@ -439,3 +439,12 @@ func FuzzLoad(f *testing.F) {
 		}
 	})
 }
+
+func TestRemovedKnobNamesItsStep(t *testing.T) {
+	t.Parallel()
+	for _, knob := range []string{"sandbox_host_paths: true", "sandbox: {host_paths: true}"} {
+		if _, err := file("adapter: m.py\n" + knob + "\n"); err == nil || !strings.Contains(err.Error(), "is gone: remove it") {
+			t.Errorf("%s: %v", knob, err)
+		}
+	}
+}
