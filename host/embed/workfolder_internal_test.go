@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -2,7 +2,6 @@ package rpc_test
 
 import (
 	"context"
-	"strings"
 	"testing"
 
 	"google.golang.org/grpc"

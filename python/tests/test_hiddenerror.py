@@ -3,6 +3,7 @@
 import pytest
 
 from snakepit import Context, errors, tool
+from snakepit._calls import origins
 from snakepit.testing import Harness
 
 
@@ -14,16 +15,12 @@ def ask(ctx: Context) -> tuple[bool, str]:
         return isinstance(e, errors.ToolFailedError), e.reason
 
 
-@pytest.mark.parametrize(
-    ("message", "both"),
-    [
-        ("host tool lookup failed: internal error 0123456789ab", True),
-        ("the index is broken", False),
-    ],
-)
-def test_only_a_hidden_error_is_of_both_classes(message: str, *, both: bool) -> None:
+@pytest.mark.parametrize(("origin", "both"), [("host_tool", True), ("", False)])
+def test_only_a_hidden_error_is_of_both_classes(origin: str, *, both: bool) -> None:
     def lookup() -> None:
-        raise errors.InternalError(message)
+        error = errors.InternalError("host tool lookup failed: internal error 0123456789ab")
+        vars(error)[origins.ATTRIBUTE] = origin
+        raise error
 
     with Harness(ask) as tools:
         tools.host_tool("lookup", lookup)
