@@ -19,7 +19,7 @@ type SessionCopier interface {
 //
 // Errors: session_not_found and session_expired for from; exists if to is open; conflict if the ids
 // are the same; session_quota; call_cycle in a host tool that runs for a call of from; unimplemented for a
-// Caller that isn't a [SessionCopier], and for a host of an earlier version. After an error with may_have_run,
+// Caller that isn't a [SessionCopier]. After an error with may_have_run,
 // the copy may exist.
 func CopySession(ctx context.Context, sp Caller, from, to string) error {
 	c, ok := sp.(SessionCopier)
@@ -30,6 +30,6 @@ func CopySession(ctx context.Context, sp Caller, from, to string) error {
 }
 
 // CallerSession returns the session in which a host tool was called, given that tool's context. The id has the
-// name of the caller's token in front, as in "shop/cart-1". It's empty for a call without a session, and with a host
-// of an earlier version. An interpreter's cell can't choose it, so a tool can use it to decide whose data it gives out.
+// name of the caller's token in front, as in "shop/cart-1". It's empty for a call without a session.
+// An interpreter's cell can't choose it, so a tool can use it to decide whose data it gives out.
 func CallerSession(ctx context.Context) string { return identity.SessionOf(ctx) }

@@ -98,7 +98,7 @@ type Withdrawer interface {
 // tool can't be called any more; its running calls finish. The name can be used again.
 //
 // Errors: tool_not_found for a tool that sp doesn't offer; unimplemented for a Caller
-// that isn't a [Withdrawer], and for a host of an earlier version.
+// that isn't a [Withdrawer].
 func Withdraw(ctx context.Context, sp Caller, name string) error {
 	w, ok := sp.(Withdrawer)
 	if !ok {

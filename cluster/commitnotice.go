@@ -54,7 +54,7 @@ func (e *earlyCommits) raise() bool {
 	return true
 }
 
-// noteCommit doesn't block. A leader of an earlier version names no term.
+// noteCommit doesn't block.
 func (n *Node) noteCommit(index, term uint64) {
 	g, ok := n.trans.(*guardedTransport)
 	if !ok || term == 0 {

@@ -135,7 +135,7 @@ func (m *membership) incarnation() uint64 {
 }
 
 // extendLease begins or extends the lease. It never shortens the lease. granted is nil for a
-// registration. After a registration, and with a leader of an earlier version, the lease has the
+// registration. After a registration, the lease has the
 // length of this node's timing.
 func (m *membership) extendLease(incarnation uint64, sent time.Duration, granted *snakepitv1.RenewResponse) {
 	m.mu.Lock()

@@ -80,7 +80,7 @@ func stillBusy(err error) bool {
 // cancelled, and those that wait fail with cancelled. It returns when the running calls have
 // stopped; a call that goes on beyond cancel_grace is killed with its worker. If ctx ends
 // first, the session ends all the same. Called by one of the session's own calls, it
-// returns at once. A node of an earlier version waits for the calls.
+// returns at once.
 func (h *Host) TerminateSession(ctx context.Context, id driver.SessionID) error {
 	return h.withCompanions(ctx, id, h.terminateSession)
 }

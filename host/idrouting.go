@@ -134,7 +134,7 @@ func (c *Call) repeatID(ctx context.Context, a *attempt, err error) error {
 	}
 	now := c.Place().Run
 	refusal := calls.CheckSameRun(former, now)
-	if c.idempotent() && (former == 0 || now == 0) { // A worker with an earlier SDK doesn't say which run it has.
+	if c.idempotent() && (former == 0 || now == 0) { // A worker needn't say which run it has.
 		refusal = calls.HasBegun(err)
 	}
 	if refusal == nil {

@@ -358,8 +358,7 @@ func (c *Client) CloseIdleSession(ctx context.Context, id string, idle time.Dura
 	return r.GetClosed(), err
 }
 
-// TerminateSession ends a session and cancels its calls, whether they wait or run. A host of
-// an earlier version waits for the calls instead.
+// TerminateSession ends a session and cancels its calls, whether they wait or run.
 func (c *Client) TerminateSession(ctx context.Context, id string) error {
 	_, err := c.api.CloseSession(ctx, &snakepitv1.CloseSessionRequest{Session: id, Terminate: true, Parent: parentOf(ctx)})
 	return err

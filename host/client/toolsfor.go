@@ -16,7 +16,7 @@ import (
 // lack the tool, it waits for a pool that starts, as the call with these options would, and fails like it.
 // Like that call, it goes on under the next host if this one dies.
 //
-// An unknown tool is no error. A node waits only for its own pools, and a host of an earlier version for none.
+// An unknown tool is no error. A node waits only for its own pools.
 func (c *Client) ToolsFor(ctx context.Context, tool string, isStream bool, opts ...snakepit.CallOption) ([]snakepit.Tool, error) {
 	o := snakepit.Apply(opts)
 	request, cancel := bound(ctx, o)

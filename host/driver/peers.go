@@ -45,7 +45,7 @@ type PeerSessions interface {
 	// has ended. Errors: unimplemented from a node of an earlier version.
 	CloseIdleSession(ctx context.Context, node string, id SessionID, idle time.Duration) (hasEnded bool, _ error)
 	// SessionUse says how a session that a node owns is used. Errors: session_not_found when
-	// the node doesn't have it; unimplemented from a node of an earlier version.
+	// the node doesn't have it.
 	SessionUse(ctx context.Context, node string, id SessionID) (SessionUse, error)
 	// AnnounceSession tells a node of a session that is about to be moved there, and is to stay there. It fails
 	// unless that node has taken note, and has room for a session of the pool.

@@ -52,9 +52,8 @@ func TestNodesThatKeepIDsDifferentlyAreNamed(t *testing.T) {
 		t.Errorf("with the same knobs: %v", c.Warnings)
 	}
 	c.Reports["id-2"][0].Text = "y"
-	c.Nodes[0].Rules = c.Nodes[2].Rules + 1
 	c.Judge()
-	if len(c.Warnings) != 1 || !strings.HasSuffix(c.Warnings[0].Text, "n3 uses a version without claims, n1 uses x, n2 uses y") {
+	if len(c.Warnings) != 1 || !strings.HasSuffix(c.Warnings[0].Text, "n1 uses x, n2 uses y") {
 		t.Error(c.Warnings)
 	}
 }

@@ -17,7 +17,7 @@ type toolUse struct {
 	streak  int // short runs since the last long one
 }
 
-// toolUses returns nil for a worker that names no batch tool, as one with an older SDK. It has no parked calls.
+// toolUses returns nil for a worker that names no batch tool. It has no parked calls.
 func toolUses(d driver.Description) map[string]*toolUse {
 	if len(d.BatchTools) == 0 {
 		return nil

@@ -13,7 +13,7 @@
 // # Errors
 //
 // Errors have the reasons of package errdefs: disk_full for the disk and for the store's limit;
-// payload_too_large and protocol for what a worker sends; version_mismatch for a newer format and for
-// an older node; not_found for a checkpoint that no node has; host_unreachable; and internal for other
+// payload_too_large and protocol for what a worker sends; version_mismatch for a newer format;
+// not_found for a checkpoint that no node has; host_unreachable; and internal for other
 // failures of the disk.
 package memorystore

@@ -11,7 +11,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/internal/jobwire"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -73,17 +72,6 @@ func TestWrongCommandLinesForJobsReachNoHost(t *testing.T) {
 	} {
 		o := runWith(t.Context(), t, &fakeHost{}, nil, append(strings.Fields(line), "--host", "/fake.sock")...)
 		if o.code != 2 || !strings.Contains(o.stderr, want) || len(o.dialled)+len(o.launched) > 0 {
-			t.Errorf("%s: %+v", line, o)
-		}
-	}
-}
-
-func TestHostWithoutStoredJobsIsNamedAsSuch(t *testing.T) {
-	t.Parallel()
-	refusal := errdefs.New(errdefs.ToolNotFound, "no such tool").At(errdefs.Where{Tool: jobwire.Tool})
-	for _, line := range []string{"submit add", "jobs", "jobs show a", "jobs pause"} {
-		o := runWith(t.Context(), t, &fakeHost{err: refusal}, nil, append(strings.Fields(line), "--host", "/fake.sock")...)
-		if o.code != 1 || !strings.Contains(o.stderr, "upgrade the host") {
 			t.Errorf("%s: %+v", line, o)
 		}
 	}

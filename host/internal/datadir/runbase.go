@@ -43,7 +43,7 @@ func runBaseOf(data string) string {
 }
 
 // shortEnough returns usual if the sockets of workers fit below it, and else the first of short that
-// is private or can be made. Earlier versions look for hosts only in usual.
+// is private or can be made.
 func shortEnough(usual string, short []string) string {
 	if plugin.LongestSocketIn(filepath.Join(usual, randomName())) <= plugin.MaxSocketPath {
 		return usual

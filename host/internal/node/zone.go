@@ -15,7 +15,7 @@ import (
 const recordRetry = time.Second
 
 // publishZone tells the cluster this node's zone, and removes the records of nodes that have left. It tries until ctx ends, since
-// a cluster with an older node may take no records yet.
+// the registry may take no write yet.
 func (n *Node) publishZone(ctx context.Context) {
 	select {
 	case <-n.registry().Ready():

@@ -24,7 +24,7 @@ type Conn struct {
 	Target string
 }
 
-// Probe fails unless the third node relays, and reaches the target. A node of an earlier release doesn't relay.
+// Probe fails unless the third node relays, and reaches the target.
 func (c Conn) Probe(ctx context.Context) error {
 	return c.Invoke(ctx, "", &emptypb.Empty{}, &emptypb.Empty{})
 }

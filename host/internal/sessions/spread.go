@@ -118,7 +118,7 @@ func (l *Lifecycle) announce(ctx context.Context, id driver.SessionID, node stri
 	}
 	ctx, cancel := context.WithTimeout(ctx, spreadWait)
 	defer cancel()
-	// The error is ignored: an older node never spreads sessions, and the move itself reports any other fault.
+	// The error is ignored: the move itself reports any fault.
 	_ = l.cfg.Peers.AnnounceSession(ctx, node, id, p.Name())
 }
 

@@ -38,7 +38,7 @@ class EditorPort:
     """Listens whenever the port is free, and leads editors to this worker's debugpy."""
 
     def __init__(self, port: int, claim: Path | None) -> None:
-        """Takes the port, and the file by which workers claim it, which older hosts don't name."""
+        """Takes the port, and the file by which workers claim it, if the host names one."""
         self._port, self._claim = port, claim
         self._starting = threading.Lock()  # guards _address, and is held while debugpy starts
         self._address: tuple[str, int] | None = None
