@@ -79,7 +79,7 @@ func (a *threeNodes) add(ctx context.Context, id string) {
 	n.engine = engine
 	n.OnOwner = engine.Peer().OwnerChanged
 	server := rpc.NewPeerServer(nil)
-	server.Bind(engine)
+	server.Bind(engine.Peer())
 	n.conn = a.serve(server.Register)
 	a.running.Go(func() { _ = engine.Run(ctx) })
 	if err := engine.Ready(ctx); err != nil {

@@ -66,7 +66,7 @@ func newOtherNode(t *testing.T, tools ...hosttest.Tool) *otherNode {
 		t.Fatal(err)
 	}
 	o.peers = rpc.NewPeers(func(context.Context, string) (grpc.ClientConnInterface, error) { return conn, nil })
-	o.server.Bind(engine)
+	o.server.Bind(engine.Peer())
 	return o
 }
 

@@ -46,7 +46,7 @@ func (s *PeerServer) Register(r grpc.ServiceRegistrar) {
 }
 
 // Bind sets the engine that answers from now on.
-func (s *PeerServer) Bind(engine *host.Host) { s.engine.Store(engine.Peer()) }
+func (s *PeerServer) Bind(engine *host.Peer) { s.engine.Store(engine) }
 
 // Wait returns once the last goroutine has ended. The gRPC server must have stopped
 // before.

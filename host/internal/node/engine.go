@@ -51,7 +51,7 @@ func (n *Node) serve(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	n.peers.Bind(n.engine)
+	n.peers.Bind(n.engine.Peer())
 	if !n.Quorum() {
 		select {
 		case <-n.registry().Ready():
