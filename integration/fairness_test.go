@@ -12,7 +12,6 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
@@ -145,7 +144,7 @@ func wantRefusalsWhileFull(t *testing.T, sp *embed.Host) {
 	}
 	eventually(t, "two calls run and two wait", func() bool { return sp.Status().Pools[0].Queued == 2 })
 	for range 2000 {
-		_, err := sp.Invoke(ctx, driver.Request{Tool: "counted", Payload: []byte{0x80}})
+		err := sp.Call(ctx, "counted", nil, nil)
 		if errdefs.ReasonOf(err) != errdefs.QueueFull {
 			t.Errorf("a call that's too many gives %v", err)
 			break

@@ -11,12 +11,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/embed"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/values"
 )
 
 // pooled starts a host in this process whose one pool serves a class of slots.py.
@@ -39,7 +36,7 @@ func pooled(t *testing.T, class string, workers int, set ...string) *embed.Host 
 
 // atRest waits until no slot is taken and no call waits: a cancelled tool goes on for
 // a moment after its caller has left.
-func atRest(t *testing.T, sp *embed.Host) pool.Status {
+func atRest(t *testing.T, sp *embed.Host) embed.PoolStatus {
 	t.Helper()
 	deadline := time.Now().Add(patience)
 	for {
@@ -120,45 +117,28 @@ func cutShort(t *testing.T, sp snakepit.Caller, i int, end time.Duration) errdef
 
 // counts is what a worker has counted of its own calls.
 type counts struct {
-	Most, Runs, Running int
+	Most, Runs, Running, PID int
 }
 
 // countsOf asks every worker, by as many calls at once as there are slots.
-func countsOf(t *testing.T, sp *embed.Host, slots int) map[driver.WorkerID]counts {
+func countsOf(t *testing.T, sp *embed.Host, slots int) map[int]counts {
 	t.Helper()
 	var mu sync.Mutex
-	seen := map[driver.WorkerID]counts{}
+	seen := map[int]counts{}
 	var group sync.WaitGroup
 	for range slots * len(sp.Workers("")) {
 		group.Go(func() {
-			worker, c, err := countsAt(t.Context(), sp)
+			c, err := snakepit.Call[counts](t.Context(), sp, "counted", map[string]any{"seconds": 0.3})
 			if err != nil {
 				t.Error(err)
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			seen[worker] = c
+			seen[c.PID] = c
 		})
 	}
 	group.Wait()
 	return seen
-}
-
-func countsAt(ctx context.Context, sp *embed.Host) (driver.WorkerID, counts, error) {
-	var c counts
-	args, err := values.Encode(map[string]any{"seconds": 0.3})
-	if err != nil {
-		return "", c, err
-	}
-	call, err := sp.Invoke(ctx, driver.Request{Tool: "counted", Payload: args})
-	if err != nil {
-		return "", c, err
-	}
-	last, err := call.Recv(ctx)
-	if err != nil {
-		return "", c, err
-	}
-	return call.Worker(), c, values.Decode(last.Payload, &c)
 }
 
 // checkCounts compares what ran in the workers with the slots that they have.
@@ -169,9 +149,9 @@ func checkCounts(t *testing.T, sp *embed.Host, slots int) {
 		t.Errorf("%d of %d workers answered", len(all), len(sp.Workers("")))
 	}
 	for worker, c := range all {
-		t.Logf("worker %s: %+v", worker, c)
+		t.Logf("worker %d: %+v", worker, c)
 		if c.Most > slots || c.Running != 0 {
-			t.Errorf("worker %s ran %d calls at once, of %d slots; %d are running", worker, c.Most, slots, c.Running)
+			t.Errorf("worker %d ran %d calls at once, of %d slots; %d are running", worker, c.Most, slots, c.Running)
 		}
 	}
 }

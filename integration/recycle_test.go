@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
@@ -72,7 +71,7 @@ func TestReloadsUnderLoadFailNoCallAndLeaveNoGap(t *testing.T) {
 	t.Parallel()
 	sp := pooled(t, "Slots", 3, "queue_timeout=30s")
 	stop := underLoad(t, sp)
-	old := map[driver.WorkerID]bool{}
+	old := map[string]bool{}
 	for range 3 {
 		for _, w := range sp.Workers("") {
 			old[w.ID] = true

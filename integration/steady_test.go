@@ -15,7 +15,7 @@ import (
 	"testing"
 	"unicode"
 
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/discover"
 )
 
 // steady is a host of steady.py with the token shop, and a client of it.
@@ -43,7 +43,7 @@ func (p *place) steadyAt(t *testing.T, node string, host *server) steady {
 	t.Helper()
 	s := steady{place: p, t: t, ready: host.ready, url: decode[struct{ URL string }](t, host.ready).URL, dataDir: "--data-dir=" + filepath.Join(p.dir, node)}
 	t.Cleanup(func() {
-		if record, err := embed.ReadRecord(filepath.Join(p.dir, node)); err == nil {
+		if record, err := discover.ReadRecord(filepath.Join(p.dir, node)); err == nil {
 			p.stopHost(t, record.PID)
 		}
 	})

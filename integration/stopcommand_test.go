@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/integration/program"
 )
@@ -26,7 +27,7 @@ func TestStopLetsRunningCallsFinish(t *testing.T) {
 	})
 	go func() { stopped <- p.run(t, "stop") }()
 	eventually(t, "the host doesn't say that it stops", func() bool {
-		r, err := embed.ReadRecord(p.dataDir())
+		r, err := discover.ReadRecord(p.dataDir())
 		return err == nil && r.Stopping
 	})
 	// It would be the second signal, which cuts calls off.

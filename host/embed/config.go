@@ -1,15 +1,15 @@
 package embed
 
 import (
+	"context"
 	"io"
 	"io/fs"
 	"log/slog"
-	"os"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/snakepit-go/snakepit/host/logging"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/internal/bucket"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -37,9 +37,9 @@ type Config struct {
 	// data_dir. If that's empty too the host is private and leaves nothing behind.
 	DataDir string
 	// Instance runs a second host beside the first host of DataDir, in the data
-	// directory DataDir/instances/NAME. Empty: the knob instance. See [InstanceDir].
+	// directory DataDir/instances/NAME. Empty: the knob instance.
 	Instance string
-	// Set holds knobs of all pools as "knob=value". docs/configuration.md lists the
+	// Set holds knobs of all pools as "knob=value". `snakepit manual configuration` lists the
 	// knobs.
 	Set []string
 	// Logger gets the log of the host and of its workers. Nil: slog's default logger gets the errors.
@@ -53,23 +53,6 @@ type Config struct {
 	Output io.Writer
 	// Version is the version that Status returns; empty: the module's.
 	Version string
-	// Successor starts the program that takes over from this host at [Host.Upgrade]. It
-	// passes files as descriptors 3 and up, and that program passes them to its Config
-	// as Inherit. Nil: the host can't be upgraded in place. Set it only in a program
-	// that is a host and nothing else, and stops it at SIGTERM: `snakepit stop` sends that.
-	Successor func(files []*os.File) (*os.Process, error)
-	// OnHandOver is called with the pid of the successor when this host has nothing left, right
-	// before the successor takes over. The successor waits for it. Nil: nothing is called.
-	OnHandOver func(pid int)
-	// Inherit are the files that a host gave to its Successor. With them, Start waits
-	// until that host has handed over.
-	Inherit []*os.File
-	// OnTakeOver is called once that host has handed over, before this one starts anything. Nil:
-	// nothing is called.
-	OnTakeOver func()
-	// BesideAdapter changes where tools run if neither File nor the knob directory says it:
-	// in the folder of the adapter's file, not in the program's current folder.
-	BesideAdapter bool
 	// Watch reloads a pool as [Host.Reload] does when its adapter's files change, or
 	// files that its workers have imported. Logger gets the errors.
 	Watch bool
@@ -102,29 +85,6 @@ type Config struct {
 	FS fs.FS
 }
 
-// logger returns Config.Logger, Config.Slog, or else the errors of slog's default logger, filtered by policy.
-func (cfg Config) logger(policy *logging.Policy) (hclog.Logger, error) {
-	switch {
-	case cfg.Logger != nil && cfg.Slog != nil:
-		return nil, &errdefs.Error{Reason: errdefs.InvalidConfig, Message: "Logger and Slog are both set", Hint: "set one of them"}
-	case cfg.Slog != nil:
-		return policy.Filter(logging.FromSlog(cfg.Slog)), nil
-	case cfg.Logger != nil:
-		return policy.Filter(cfg.Logger), nil
-	}
-	errorsOnly := logging.FromSlog(slog.Default())
-	errorsOnly.SetLevel(hclog.Error)
-	return policy.Filter(errorsOnly), nil
-}
-
-// notify logs an error that no call returns. If the log is switched off, Progress gets it.
-func (h *Host) notify(text string, pairs ...any) {
-	h.logger.Error(text, pairs...)
-	if h.cfg.Logger != nil && !h.cfg.Logger.IsError() && h.cfg.Progress != nil {
-		_, _ = io.WriteString(h.cfg.progress(), "warning: "+text+"\n") // progress may be lost
-	}
-}
-
 // Pool is one of several pools.
 type Pool struct {
 	Name    string
@@ -133,9 +93,36 @@ type Pool struct {
 	Set     []string // knobs of this pool; they override those of Config
 }
 
+func (cfg Config) forAssembly() assembly.Config {
+	pools := convert(cfg.Pools, func(p Pool) assembly.Pool { return assembly.Pool(p) })
+	return assembly.Config{
+		File: cfg.File, Environ: cfg.Environ, Adapter: cfg.Adapter, Workers: cfg.Workers, Pools: pools, DataDir: cfg.DataDir,
+		Instance: cfg.Instance, Set: cfg.Set, Logger: cfg.Logger, Slog: cfg.Slog, Output: cfg.Output, Version: cfg.Version,
+		Watch: cfg.Watch, Serve: cfg.Serve, Debugger: cfg.Debugger, Progress: cfg.Progress, OnCall: cfg.OnCall, OnReload: cfg.OnReload,
+		S3: cfg.S3, Jobs: cfg.Jobs, SkipSchedules: cfg.SkipSchedules, FS: cfg.FS,
+	}
+}
+
 // Check reports what is wrong with a configuration. It reads the files and looks for
 // adapters and interpreters, and starts nothing.
-func Check(cfg Config) error {
-	_, err := loadSettings(cfg)
-	return err
+func Check(cfg Config) error { return assembly.Check(cfg.forAssembly()) }
+
+// PoolEnvironment is the Python environment of a pool.
+type PoolEnvironment struct {
+	Pool     string
+	Dir      string   // its folder
+	Lock     string   // the file that has its versions; empty: none
+	Packages []string // what it has, as name==version
+	Built    bool     // false: it was there already
+	Warning  string   // what the pool lacks of its requirements, and why
+}
+
+// Setup builds the environments of a configuration's pools, and writes their locks. upgrade takes the
+// newest versions instead of the locked ones. A pool that names no packages gets the SDK alone.
+// A pack is unpacked, and the result doesn't list its pool.
+func Setup(ctx context.Context, cfg Config, upgrade bool) ([]PoolEnvironment, error) {
+	all, err := assembly.Setup(ctx, cfg.forAssembly(), upgrade)
+	return convert(all, func(e assembly.PoolEnvironment) PoolEnvironment {
+		return PoolEnvironment{Pool: e.Pool, Dir: e.Dir, Lock: e.Lock, Packages: e.Packages, Built: e.Built, Warning: e.Warning}
+	}), err
 }

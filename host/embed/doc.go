@@ -1,5 +1,4 @@
-// Package embed runs a host inside a Go program. It connects the engine (host), the
-// launcher of Python workers (plugin), the registry (cluster) and the API (host/rpc).
+// Package embed runs a host inside a Go program.
 //
 //	sp, err := embed.Start(ctx, embed.Config{Adapter: "digits.py", Workers: 2})
 //	if err != nil { … }

@@ -1,364 +1,99 @@
 package embed
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"os"
-	"sync"
-	"sync/atomic"
-	"time"
 
-	"github.com/hashicorp/go-hclog"
-
-	"github.com/snakepit-go/snakepit/cluster"
-	"github.com/snakepit-go/snakepit/host"
-	"github.com/snakepit-go/snakepit/host/backups"
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/inprocess"
-	"github.com/snakepit-go/snakepit/host/internal/activity"
-	"github.com/snakepit-go/snakepit/host/internal/datadir"
-	"github.com/snakepit-go/snakepit/host/internal/deploy"
-	"github.com/snakepit-go/snakepit/host/internal/keptresults"
-	"github.com/snakepit-go/snakepit/host/internal/node"
-	"github.com/snakepit-go/snakepit/host/internal/probes"
-	"github.com/snakepit-go/snakepit/host/internal/socket"
-	"github.com/snakepit-go/snakepit/host/internal/storedjobs"
-	"github.com/snakepit-go/snakepit/host/internal/upgrade"
-	"github.com/snakepit-go/snakepit/host/logging"
-	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/telemetry"
-	"github.com/snakepit-go/snakepit/host/web"
-	"github.com/snakepit-go/snakepit/internal/bucket"
-	"github.com/snakepit-go/snakepit/internal/envbuilder"
-	"github.com/snakepit-go/snakepit/internal/joining"
-	"github.com/snakepit-go/snakepit/internal/putbuffer"
-	"github.com/snakepit-go/snakepit/internal/sockets"
-	"github.com/snakepit-go/snakepit/plugin/ledger"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/assembly"
 )
 
 // Host is a host inside this program. It implements snakepit.Caller.
-type Host struct {
-	cfg      Config
-	set      settings // the settings that the host was started with
-	logger   hclog.Logger
-	dirs     *datadir.Dirs
-	ledger   *ledger.Ledger
-	registry *cluster.Node // nil: in memory
-	node     *node.Node    // nil: the host isn't a node of a cluster
-	engine   *host.Host
-	record   Record
+type Host struct{ assembled *assembly.Host }
 
-	launcher *restoringLauncher
-	listener *sockets.Listener // nil: no API
-	shared   *socket.Shared    // the socket of the knob socket; nil: none
-	watchers []watched
-	builds   runningBuilds
-	deploys  *deploy.Reconciler   // nil: the host takes no deploys
-	journal  *keptresults.Journal // nil: results stay in memory
-	backups  *backups.Schedule    // nil: none are written to a folder
-	memory   hostMemory
-	jobs     *storedjobs.Layer
-
-	bucket atomic.Pointer[bucket.Writer] // nil: the host can write to no bucket, or is starting
-
-	telemetry *telemetry.Hub
-	web       *web.Server    // nil: no HTTP listener
-	probes    *probes.Server // nil: no listener for health checks
-	http      httpUpgrade
-	activity  activity.Server
-	tokens    hostTokens
-	logPolicy *logging.Policy
-	auditing  sync.Mutex // held while the audit log is written
-
-	caller    *inprocess.Caller
-	buffers   putbuffer.Set
-	complete  chan struct{}                     // closed when every pool has its workers
-	inherited *upgrade.Inheritance              // nil: the host doesn't take over from another process
-	upgrading atomic.Bool                       // Upgrade is starting a successor, or has started one
-	successor atomic.Pointer[upgrade.Successor] // nil: no process takes over
-	starting  sync.Mutex                        // held while Upgrade waits for the new process
-	heirless  atomic.Bool                       // no process may take over any more
-
-	detaches       atomic.Bool           // Detach has begun the stop, and the workers can outlive the host
-	queueLeftJobs  func(context.Context) // nil: the last host didn't detach
-	leftJobsQueued chan struct{}         // closed when runLeftJobs has returned
-
-	quit     chan struct{} // closed by the first Shutdown
-	quitOnce sync.Once
-	force    context.CancelFunc // kills the workers at once
-
-	done chan struct{}
-	err  error // set before done is closed
-
-	reloading sync.Mutex               // held by ReloadConfig
-	applied   atomic.Pointer[settings] // the settings in force; the host's own knobs remain those of set
-
-	configLock       chan struct{} // capacity 1: held while applied changes
-	overridesChanged chan struct{} // capacity 1: the overrides of pools may have changed
-	addedWatchers    chan watched  // of pools that ReloadConfig adds
-}
+var (
+	_ snakepit.Caller        = (*Host)(nil)
+	_ snakepit.Withdrawer    = (*Host)(nil)
+	_ snakepit.SessionCopier = (*Host)(nil)
+)
 
 // Start starts a host and returns it once every pool has its workers. ctx bounds only
 // the start. A failed start leaves no process, folder or listener of its own. Workers
 // that an earlier host left in the data directory survive it.
 func Start(ctx context.Context, cfg Config) (*Host, error) {
-	set, err := loadForStart(cfg)
-	if err != nil {
-		return nil, set.nameMissingPack(cfg, err)
-	}
-	health, err := set.openProbes(ctx, &cfg)
-	if err != nil {
-		return nil, set.nameMissingRight(cfg, err)
-	}
-	h, err := start(ctx, cfg, set, health)
-	if err != nil {
-		health.Close()
-	}
-	return h, set.nameMissingPack(cfg, set.nameMissingRight(cfg, err))
-}
-
-// start is the part of Start that may take long, and during which the host is live and not ready.
-func start(ctx context.Context, cfg Config, set settings, health *probes.Server) (*Host, error) {
-	h, err := prepare(ctx, cfg, set)
+	assembled, err := assembly.Start(ctx, cfg.forAssembly())
 	if err != nil {
 		return nil, err
 	}
-	h.probes = health
-	if err := h.awaitPredecessor(ctx); err != nil {
-		return nil, errors.Join(err, h.shared.GiveBack(h.inherited.Shared), h.dirs.CloseLocks())
-	}
-	h.warnOfDebugger(ctx)
-	if err := h.openParts(ctx); err != nil {
-		return nil, errors.Join(err, h.abandon(ctx))
-	}
-	h.launchParts(ctx)
-	h.attachProbes()
-	err = h.ready(ctx)
-	if ctx.Err() == nil {
-		err = errors.Join(h.refuseUnwatched(), err)
-	}
-	if err != nil {
-		return nil, errors.Join(err, h.Close()) // Shutdown(ctx) would kill the workers if ctx has ended the start.
-	}
-	close(h.complete)
-	h.awaitLeftJobs(ctx)
-	return h, nil
+	return &Host{assembled}, nil
 }
 
-// ready blocks until every pool has its workers, or the host has ended by itself.
-func (h *Host) ready(ctx context.Context) error {
-	var waiting sync.WaitGroup
-	defer waiting.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	ready := make(chan error, 1)
-	waiting.Go(func() { ready <- h.awaitPools(ctx) })
-	select {
-	case err := <-ready:
-		return err
-	case <-h.done:
-		return errors.New("the host has ended") // Close returns the reason
-	}
-}
-
-// awaitPredecessor waits until the host that this process takes over from has handed
-// over. It returns at once where there is none.
-func (h *Host) awaitPredecessor(ctx context.Context) error {
-	if h.inherited == nil {
-		return nil
-	}
-	if err := h.refuseToCloseOpenPort(ctx); err != nil {
-		return errors.Join(err, h.inherited.Listener.Close())
-	}
-	if err := h.tryChangedPools(ctx); err != nil {
-		return errors.Join(err, h.inherited.Listener.Close())
-	}
-	if err := h.askForPort(ctx); err != nil {
-		return errors.Join(err, h.inherited.Listener.Close())
-	}
-	for _, p := range h.set.pools {
-		h.inherited.Pools = append(h.inherited.Pools, digestOf(p))
-	}
-	if err := h.inherited.AwaitRelease(ctx); err != nil {
-		return errors.Join(err, h.inherited.Listener.Close())
-	}
-	h.probes.Start()
-	if h.cfg.OnTakeOver != nil {
-		h.cfg.OnTakeOver()
-	}
-	var errs []error
-	if old := h.inherited.Shared; old != h.shared { // The configuration has another shared socket, or none.
-		errs = append(errs, old.Remove())
-	}
-	return errors.Join(append(errs, h.dirs.WritePID())...)
-}
-
-// prepare builds the environments, then locks the folders.
-func prepare(ctx context.Context, cfg Config, set settings) (*Host, error) {
-	set, err := buildForStart(ctx, cfg, set)
-	if err != nil {
-		return nil, err
-	}
-	if err := set.checkOpenFiles(maxOpenFiles()); err != nil {
-		return nil, err
-	}
-	if path := set.loaded.ClusterSecretPath(); path != "" { // an upgrade fails here, while the former host still serves
-		if _, err := joining.ReadSecret(path); err != nil {
-			return nil, err
-		}
-	}
-	policy := logging.NewPolicy()
-	logger, err := cfg.logger(policy)
-	if err != nil {
-		return nil, err
-	}
-	if cfg.DataDir, err = set.dataDir(cfg); err != nil {
-		return nil, err
-	}
-	in, err := upgrade.Inherit(cfg.Inherit, cfg.DataDir)
-	if err != nil {
-		return nil, err
-	}
-	d, err := openDirs(cfg.DataDir, in)
-	if err != nil {
-		return nil, err
-	}
-	h := &Host{
-		inherited: in,
-		cfg:       cfg, set: set, logger: logger, logPolicy: policy, dirs: d,
-		record: Record{
-			PID: os.Getpid(), Node: set.host.Node, Socket: d.Socket(), StartedAt: time.Now(),
-			Version: cmp.Or(cfg.Version, version()), DataDir: d.Data(), OwnProcess: cfg.Successor != nil,
-		},
-		complete: make(chan struct{}), leftJobsQueued: make(chan struct{}), quit: make(chan struct{}), done: make(chan struct{}),
-		configLock: make(chan struct{}, 1), overridesChanged: make(chan struct{}, 1), addedWatchers: make(chan watched),
-	}
-	h.keepRecentLog()
-	h.builds.observer = envbuilder.ObserverOf(ctx)
-	identify(&h.record)
-	if h.shared, err = h.openSharedSocket(); err != nil {
-		if in != nil {
-			return nil, errors.Join(err, d.CloseLocks())
-		}
-		return nil, errors.Join(err, d.Close())
-	}
-	h.onOverrides(nil) // followOverrides checks them once, whether or not they change
-	h.applied.Store(&h.set)
-	h.applyLogPolicy(set)
-	h.logWarnings(set.loaded.Warnings)
-	return h, nil
-}
-
-// dataDir returns the data directory of the host's instance; empty: the host is private.
-func (s *settings) dataDir(cfg Config) (string, error) {
-	base, err := datadir.Absolute(cmp.Or(cfg.DataDir, s.loaded.DataDirectory()))
-	if err != nil {
-		return "", err
-	}
-	return InstanceDir(base, cmp.Or(cfg.Instance, s.host.Instance))
-}
-
-// openDirs locks the host's folders, or takes over the locks that it has inherited.
-func openDirs(data string, in *upgrade.Inheritance) (*datadir.Dirs, error) {
-	if in != nil {
-		return datadir.Inherit(data, in.Locks)
-	}
-	return datadir.Open(data)
-}
-
-// Wait blocks until the host has ended, and returns the reason; nil after Close or
-// Shutdown. ctx bounds only the waiting.
-func (h *Host) Wait(ctx context.Context) error {
-	select {
-	case <-h.done:
-		return h.err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
+// Close implements snakepit.Caller. It's Shutdown without the caller's deadline.
+// Later requests to the host fail with draining. [Host.Detach] ends the host without its workers.
+func (h *Host) Close() error { return h.assembled.Close() }
 
 // Shutdown lets running calls finish for up to shutdown_timeout. Unless that knob is set, it first waits for running
 // stored jobs that have no further attempt, for up to stream_timeout, and serves meanwhile. Then it stops the workers, and
 // returns when all goroutines and processes of the host have ended. If ctx ends first,
 // the workers are killed at once. It may be called again, and at any time.
-func (h *Host) Shutdown(ctx context.Context) error {
-	h.beginShutdown()
-	select {
-	case <-h.done:
-	case <-ctx.Done():
-		h.force()
-		<-h.done
-	}
-	return h.err
-}
+func (h *Host) Shutdown(ctx context.Context) error { return h.assembled.Shutdown(ctx) }
 
-// beginShutdown lets run end the host. It doesn't block.
-func (h *Host) beginShutdown() { h.quitOnce.Do(func() { close(h.quit) }) }
+// Wait blocks until the host has ended, and returns the reason; nil after Close or
+// Shutdown. ctx bounds only the waiting.
+func (h *Host) Wait(ctx context.Context) error { return h.assembled.Wait(ctx) }
 
-// Close implements snakepit.Caller. It's Shutdown without the caller's deadline.
-// Later requests to the host fail with draining. [Host.Detach] ends the host without its workers.
-func (h *Host) Close() error { return h.Shutdown(context.Background()) }
+// Detach ends the host without ending its workers, for a planned restart. The next [Start] on the same data
+// directory, in this process or another, takes them over. If none comes within orphan_grace, they are killed.
+//
+// A running call with a snakepit.CallID goes on in its worker. Its caller here gets host_unreachable, and
+// snakepit.Result gets its outcome from the next host. Other calls get shutdown_timeout, as at [Host.Close], and so
+// does a call with an id that waits for a worker, or runs on a worker that is being replaced. A host tool that is
+// running when the host ends fails, so Detach also waits for a pause in those, for as long and a second more.
+//
+// Each session that runs no call gets a checkpoint first, because the next start replaces the workers whose knobs,
+// environment or shipped code have changed. The calls on those workers end with outcome_unknown. Any other worker
+// keeps its code until [Host.Reload]. A node of a cluster keeps its sessions for orphan_grace, or five minutes at most.
+//
+// A session that uses its memory ends its resources before that checkpoint, and its next call makes them anew. A
+// session is told of a loss if its worker is replaced during its call, or if long calls had all slots, so that
+// its resources couldn't end. A tool that ignores its cancel still costs its worker, with the other calls there.
+//
+// Under the next host, a call that was taken over waits for the program's host tools until orphan_grace after Start
+// has returned, and for half of its remaining time at most. In a cluster the sessions' calls wait or fail meanwhile.
+// A worker that runs a session's call is frozen while its node is away, and is killed after stop_after.
+//
+// Detach blocks until the host has ended. Without a data directory, with an orphan_grace of zero, and on other
+// systems than Linux, it's Close. After the first of Detach, Close and Shutdown, the others only wait for the end.
+func (h *Host) Detach() error { return h.assembled.Detach() }
 
-// refuseEnded returns an error if the host has ended. While it's still stopping, the
-// engine decides which requests it takes.
-func (h *Host) refuseEnded() error {
-	select {
-	case <-h.done:
-		e := errdefs.New(errdefs.Draining, "this host is closed")
-		e.Hint = "embed.Start starts another one"
-		return e
-	default:
-		return nil
-	}
-}
+// Leave ends this node's membership in its cluster for good, and then the host. Its
+// sessions move to other nodes, and its running calls finish. If it leads, another node
+// takes over. It blocks until the host has ended. When ctx ends before, the rest is
+// stopped as by [Host.Shutdown].
+//
+// Errors: conflict for the last member and for a host by itself; no_quorum while no
+// majority answers, and then nothing has changed; otherwise the registry's error, or the
+// reason why no other node takes the last copy of a session's memory, and then the node is
+// still a member.
+func (h *Host) Leave(ctx context.Context) error { return h.assembled.Leave(ctx) }
+
+// Left reports whether this host's node has left its cluster, or is leaving it. The
+// host then ends by itself.
+func (h *Host) Left() bool { return h.assembled.Left() }
 
 // Socket returns the path of the API's socket; empty: the host has no API. If the knob socket is
 // set, Socket returns its path.
-func (h *Host) Socket() string {
-	if h.listener == nil {
-		return ""
-	}
-	if h.shared != nil {
-		return h.shared.Path()
-	}
-	return h.record.Socket
-}
+func (h *Host) Socket() string { return h.assembled.Socket() }
 
-// Record returns what the data directory's host.json says about this host.
-func (h *Host) Record() Record { return h.record }
+// URL returns the address of the listener of the knob http_listen; empty: there is none.
+func (h *Host) URL() string { return h.assembled.URL() }
 
-// Status returns the state of the host and its pools.
-func (h *Host) Status() host.Status { return h.engine.Status() }
+// PageURL returns a new address of the web page, which signs one browser in as an operator within 15 minutes;
+// empty: there is no listener.
+func (h *Host) PageURL() string { return h.assembled.PageURL() }
 
-// Workers lists the workers of a pool; those of all pools if pool is empty.
-func (h *Host) Workers(pool string) []pool.WorkerStatus { return h.engine.Workers(pool) }
+// HealthURL returns the address of the listener of the knob health_listen; empty: there is none.
+func (h *Host) HealthURL() string { return h.assembled.HealthURL() }
 
-// Sessions lists the sessions of a pool, sorted by id; those of all pools if pool is
-// empty.
-func (h *Host) Sessions(ctx context.Context, pool string) ([]host.SessionStatus, error) {
-	if err := h.refuseEnded(); err != nil {
-		return nil, err
-	}
-	return h.engine.SessionStatuses(ctx, pool)
-}
-
-// SessionDetails returns one session, with what it's doing and what it keeps. It blocks for
-// two seconds at most while another node that owns the session doesn't answer. Errors:
-// session_not_found; session_expired; those of the registry.
-func (h *Host) SessionDetails(ctx context.Context, id string) (host.SessionDetails, error) {
-	if err := h.refuseEnded(); err != nil {
-		return host.SessionDetails{}, err
-	}
-	return h.engine.SessionDetails(ctx, driver.SessionID(id))
-}
-
-// Invoke starts a call whose arguments are encoded already. The caller reads the call's
-// messages and closes it.
-func (h *Host) Invoke(ctx context.Context, req driver.Request) (*host.Call, error) {
-	if err := h.refuseEnded(); err != nil {
-		return nil, err
-	}
-	return h.engine.Open(ctx, req)
-}
+// ClusterAddress is the address where other nodes and clients reach this host; empty
+// for a host by itself.
+func (h *Host) ClusterAddress() string { return h.assembled.ClusterAddress() }

@@ -70,8 +70,9 @@ func TestArgumentsOfAJobThatAToolSubmittedKeepEverySpelling(t *testing.T) {
 }
 
 func TestDecodedInputMeansWhatItMeansToTheHTTPRoute(t *testing.T) {
-	sp := startWithJobs(t, "http_listen=127.0.0.1:0")
-	token, err := access.Create(sp.Record().DataDir+"/tokens", access.Token{Name: "test", Role: "call"})
+	data := t.TempDir()
+	sp := startIn(t, data, "http_listen=127.0.0.1:0")
+	token, err := access.Create(data+"/tokens", access.Token{Name: "test", Role: "call"})
 	must(t, err)
 	for _, body := range []string{
 		meeting(`"turns":[]`),

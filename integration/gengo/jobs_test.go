@@ -17,8 +17,13 @@ import (
 
 func startWithJobs(t *testing.T, set ...string) *embed.Host {
 	t.Helper()
+	return startIn(t, t.TempDir(), set...)
+}
+
+func startIn(t *testing.T, data string, set ...string) *embed.Host {
+	t.Helper()
 	sp, err := embed.Start(t.Context(), embed.Config{
-		Adapter: "testdata/hints.py", Workers: 1, DataDir: t.TempDir(), Jobs: sqlite.Driver(), Serve: true,
+		Adapter: "testdata/hints.py", Workers: 1, DataDir: data, Jobs: sqlite.Driver(), Serve: true,
 		Set: append(set, "python="+program.Python(t)),
 	})
 	must(t, err)

@@ -1,6 +1,7 @@
 """Tools that count, inside the worker, how many calls run at once."""
 
 import sys
+import os
 import threading
 import time
 import traceback
@@ -61,7 +62,7 @@ class Slots(Adapter):
         """
         time.sleep(seconds)
         with self.lock:
-            return {"most": self.most, "runs": self.runs, "running": running()}
+            return {"most": self.most, "runs": self.runs, "running": running(), "pid": os.getpid()}
 
 
 class Single(Slots):

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/postgres"
 	"github.com/snakepit-go/snakepit/host/s3"
@@ -18,7 +18,7 @@ import (
 
 // embedded is a host that runs in this process.
 type embedded struct {
-	*embed.Host
+	*assembly.Host
 
 	dataDir string // empty: private
 }
@@ -26,12 +26,12 @@ type embedded struct {
 var _ LocalHost = embedded{}
 
 // Config is the configuration of the host that Launch starts.
-func (l LaunchOptions) Config() embed.Config {
+func (l LaunchOptions) Config() assembly.Config {
 	set := l.Set
 	if l.Private {
 		set = append(slices.Clone(set), "data_dir=", "instance=")
 	}
-	return embed.Config{
+	return assembly.Config{
 		File: l.File, Environ: l.Environ, Adapter: l.Adapter, Workers: l.Workers, DataDir: l.DataDir, Set: set,
 		Logger: l.Logger, Output: l.Output, Version: l.Version, Serve: l.Serve, Successor: l.Successor, Inherit: l.Inherit, Watch: l.Watch,
 		BesideAdapter: l.BesideAdapter, OnHandOver: l.OnHandOver, OnTakeOver: l.OnTakeOver, Debugger: l.Debugger,
@@ -55,7 +55,7 @@ func (eitherDatabase) Open(ctx context.Context, cfg jobstore.Config) (jobstore.S
 
 // Launch starts a host in this process.
 func Launch(ctx context.Context, l LaunchOptions) (LocalHost, error) {
-	h, err := embed.Start(ctx, l.Config())
+	h, err := assembly.Start(ctx, l.Config())
 	if err != nil {
 		return nil, err
 	}

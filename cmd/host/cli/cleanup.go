@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -63,7 +63,7 @@ func (p *program) cleanup(ctx context.Context, dryRun bool) error {
 	if err != nil {
 		return err
 	}
-	r, err := p.runCleanup(ctx, embed.CleanupConfig{
+	r, err := p.runCleanup(ctx, assembly.CleanupConfig{
 		DataDir: base, Instance: p.opts.instance, DryRun: dryRun,
 		RunFolders: !p.namesPlace(),
 	})
@@ -92,7 +92,7 @@ func (p *program) noteMissing(dir string) error {
 	return err
 }
 
-func stuckError(stuck []embed.Process) error {
+func stuckError(stuck []assembly.Process) error {
 	if len(stuck) == 0 {
 		return nil
 	}
@@ -106,7 +106,7 @@ func stuckError(stuck []embed.Process) error {
 }
 
 // printReport prints each folder with what was in it, and a line that sums it up.
-func printReport(w io.Writer, r embed.Report) error {
+func printReport(w io.Writer, r assembly.Report) error {
 	for _, f := range r.Folders {
 		if err := printFolder(w, f, r.DryRun); err != nil {
 			return err
@@ -121,18 +121,18 @@ func printReport(w io.Writer, r embed.Report) error {
 	return err
 }
 
-func cgroupsAsFolder(all []embed.Cgroup) embed.Folder {
-	f := embed.Folder{State: "cgroups", Note: "their guard is gone"}
+func cgroupsAsFolder(all []assembly.Cgroup) assembly.Folder {
+	f := assembly.Folder{State: "cgroups", Note: "their guard is gone"}
 	for _, g := range all {
 		f.Processes = append(f.Processes, g.Processes...)
-		if !slices.ContainsFunc(g.Processes, func(x embed.Process) bool { return x.Outcome == embed.Stuck }) {
+		if !slices.ContainsFunc(g.Processes, func(x assembly.Process) bool { return x.Outcome == assembly.Stuck }) {
 			f.Removed = append(f.Removed, g.Path)
 		}
 	}
 	return f
 }
 
-func printFolder(w io.Writer, f embed.Folder, dryRun bool) error {
+func printFolder(w io.Writer, f assembly.Folder, dryRun bool) error {
 	if _, err := fmt.Fprintln(w, headline(f)); err != nil {
 		return err
 	}
@@ -166,7 +166,7 @@ func printFolder(w io.Writer, f embed.Folder, dryRun bool) error {
 	return err
 }
 
-func workerText(x embed.Process) string {
+func workerText(x assembly.Process) string {
 	if x.Token == "" {
 		return "by its cgroup"
 	}
@@ -174,7 +174,7 @@ func workerText(x embed.Process) string {
 }
 
 // headline returns a line like "abandoned: data directory D, run folder R, note".
-func headline(f embed.Folder) string {
+func headline(f assembly.Folder) string {
 	parts := []string{}
 	switch {
 	case f.DataDir != "":
@@ -191,9 +191,9 @@ func headline(f embed.Folder) string {
 	return output.Clean(string(f.State) + ": " + strings.Join(parts, ", "))
 }
 
-func noteText(f embed.Folder) string {
+func noteText(f assembly.Folder) string {
 	switch {
-	case f.Note != "" || f.State != embed.Live:
+	case f.Note != "" || f.State != assembly.Live:
 		return f.Note
 	case f.HostPID != 0:
 		return "process " + strconv.Itoa(f.HostPID) + " has it"
@@ -202,19 +202,19 @@ func noteText(f embed.Folder) string {
 	}
 }
 
-func outcomeText(o embed.Outcome) string {
+func outcomeText(o assembly.Outcome) string {
 	switch o {
-	case embed.WouldEnd:
+	case assembly.WouldEnd:
 		return "would end"
-	case embed.Stuck:
+	case assembly.Stuck:
 		return "couldn't end"
-	case embed.Ended, embed.Kept:
+	case assembly.Ended, assembly.Kept:
 	}
 	return string(o)
 }
 
 // cleanupSummary returns a line like "ended 1 process, removed 3 paths, forgot 2 records".
-func cleanupSummary(r embed.Report) string {
+func cleanupSummary(r assembly.Report) string {
 	if !r.LeftBehind() {
 		return "nothing was left behind"
 	}
@@ -225,7 +225,7 @@ func cleanupSummary(r embed.Report) string {
 		forgotten += len(f.Records)
 	}
 	for _, x := range r.Processes() {
-		if x.Outcome == embed.Ended || x.Outcome == embed.WouldEnd {
+		if x.Outcome == assembly.Ended || x.Outcome == assembly.WouldEnd {
 			ended++
 		}
 	}

@@ -8,13 +8,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestCleanupLooksWhereItIsTold(t *testing.T) {
 	t.Parallel()
-	for args, want := range map[string]embed.CleanupConfig{
+	for args, want := range map[string]assembly.CleanupConfig{
 		"":                           {DataDir: "HOME", RunFolders: true},
 		"--dry-run":                  {DataDir: "HOME", RunFolders: true, DryRun: true},
 		"--data-dir /d":              {DataDir: "/d"},
@@ -40,13 +40,13 @@ func TestCleanupLooksWhereItIsTold(t *testing.T) {
 
 func TestCleanupFailsOverWhatItCouldNotEnd(t *testing.T) {
 	t.Parallel()
-	h := &fakeHost{report: fixedReport(embed.Stuck)}
+	h := &fakeHost{report: fixedReport(assembly.Stuck)}
 	o := runWith(t.Context(), t, h, nil, "cleanup")
 	if o.code != 1 || !strings.Contains(o.stderr, "1 process couldn't be killed: 4713") || !strings.Contains(o.stdout, "couldn't end  process 4713") {
 		t.Errorf("exit %d, %s%s", o.code, o.stdout, o.stderr)
 	}
 	o = runWith(t.Context(), t, h, nil, "cleanup", "-o", "json")
-	var r embed.Report
+	var r assembly.Report
 	if err := json.Unmarshal([]byte(o.stdout), &r); o.code != 1 || err != nil || len(r.Stuck()) != 1 {
 		t.Errorf("exit %d, %v, %s%s", o.code, err, o.stdout, o.stderr)
 	}
@@ -54,7 +54,7 @@ func TestCleanupFailsOverWhatItCouldNotEnd(t *testing.T) {
 
 func TestCleanupShowsWhatItFoundBeforeItFailed(t *testing.T) {
 	t.Parallel()
-	h := &fakeHost{report: fixedReport(embed.Ended), err: errdefs.New(errdefs.DiskFull, "no room")}
+	h := &fakeHost{report: fixedReport(assembly.Ended), err: errdefs.New(errdefs.DiskFull, "no room")}
 	o := runWith(t.Context(), t, h, nil, "cleanup")
 	if o.code != 1 || !strings.Contains(o.stdout, "process 4713") || !strings.Contains(o.stderr, "disk_full: no room") {
 		t.Errorf("exit %d, %s%s", o.code, o.stdout, o.stderr)
@@ -78,44 +78,44 @@ func TestInstanceHasADataDirectoryOfItsOwn(t *testing.T) {
 
 func TestCleanupCountsNoCgroupThatStays(t *testing.T) {
 	t.Parallel()
-	stuck := embed.Cgroup{Path: "/sys/fs/cgroup/snakepit-99", Processes: []embed.Process{{PID: 4714, Command: "sleep 9", Outcome: embed.Stuck}}}
-	o := runWith(t.Context(), t, &fakeHost{report: embed.Report{Cgroups: []embed.Cgroup{stuck}}}, nil, "cleanup")
+	stuck := assembly.Cgroup{Path: "/sys/fs/cgroup/snakepit-99", Processes: []assembly.Process{{PID: 4714, Command: "sleep 9", Outcome: assembly.Stuck}}}
+	o := runWith(t.Context(), t, &fakeHost{report: assembly.Report{Cgroups: []assembly.Cgroup{stuck}}}, nil, "cleanup")
 	if !strings.Contains(o.stdout, "removed 0 paths") {
 		t.Errorf("stdout %q", o.stdout)
 	}
 }
 
 // fixedReport has a folder in each state; outcome is that of its one process.
-func fixedReport(outcome embed.Outcome) embed.Report {
-	dead := embed.Folder{
-		State: embed.Abandoned, DataDir: "/data/instances/b", RunDir: "/run/snakepit/00000003",
-		Processes: []embed.Process{{PID: 4713, Command: "python -m tool", Token: "89abcdef", Outcome: outcome}},
+func fixedReport(outcome assembly.Outcome) assembly.Report {
+	dead := assembly.Folder{
+		State: assembly.Abandoned, DataDir: "/data/instances/b", RunDir: "/run/snakepit/00000003",
+		Processes: []assembly.Process{{PID: 4713, Command: "python -m tool", Token: "89abcdef", Outcome: outcome}},
 		Removed:   []string{}, Records: []string{},
 	}
-	if outcome == embed.Stuck {
+	if outcome == assembly.Stuck {
 		dead.Note = "it stays until its processes have ended"
 	} else {
 		dead.Removed = []string{"/run/snakepit/00000003/api.sock", "/run/snakepit/00000003", "/data/instances/b/host.json"}
 		dead.Records = []string{"default-1"}
 	}
-	return embed.Report{
-		DryRun: outcome == embed.WouldEnd,
-		Folders: []embed.Folder{
+	return assembly.Report{
+		DryRun: outcome == assembly.WouldEnd,
+		Folders: []assembly.Folder{
 			{
-				State: embed.Live, DataDir: "/data", RunDir: "/run/snakepit/00000001", HostPID: 4711,
-				Processes: []embed.Process{}, Removed: []string{}, Records: []string{},
+				State: assembly.Live, DataDir: "/data", RunDir: "/run/snakepit/00000001", HostPID: 4711,
+				Processes: []assembly.Process{}, Removed: []string{}, Records: []string{},
 			},
 			{
-				State: embed.Waiting, DataDir: "/data/instances/a", RunDir: "/run/snakepit/00000002", Note: "its host is dead",
-				Processes: []embed.Process{{PID: 4712, Command: "python -c 0", Token: "01234567", Outcome: embed.Kept}},
+				State: assembly.Waiting, DataDir: "/data/instances/a", RunDir: "/run/snakepit/00000002", Note: "its host is dead",
+				Processes: []assembly.Process{{PID: 4712, Command: "python -c 0", Token: "01234567", Outcome: assembly.Kept}},
 				Removed:   []string{}, Records: []string{},
 			},
 			dead,
 			{
-				State: embed.Abandoned, RunDir: "/run/snakepit/00000004", Processes: []embed.Process{},
+				State: assembly.Abandoned, RunDir: "/run/snakepit/00000004", Processes: []assembly.Process{},
 				Removed: []string{"/run/snakepit/00000004"}, Records: []string{},
 			},
 		},
-		Cgroups: []embed.Cgroup{{Path: "/sys/fs/cgroup/snakepit-99", Processes: []embed.Process{{PID: 4714, Command: "sleep 9", Outcome: embed.Ended}}}},
+		Cgroups: []assembly.Cgroup{{Path: "/sys/fs/cgroup/snakepit-99", Processes: []assembly.Process{{PID: 4714, Command: "sleep 9", Outcome: assembly.Ended}}}},
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 )
 
 func (p *program) clusterRestoreCommand() *cobra.Command {
@@ -52,7 +52,7 @@ func (p *program) clusterRestore(ctx context.Context, from, name string, past ui
 	if err != nil {
 		return err
 	}
-	var r embed.RegistryReport
+	var r assembly.RegistryReport
 	err = p.readBackup(ctx, from, name, nil, func(backup io.Reader) (err error) {
 		r, err = p.offline.Restore(dir, backup, past)
 		return err
@@ -115,7 +115,7 @@ func (p *program) stoppedDir(command string) (string, error) {
 	return p.dataDir()
 }
 
-func (p *program) printOffline(done string, r embed.RegistryReport) error {
+func (p *program) printOffline(done string, r assembly.RegistryReport) error {
 	if p.json() {
 		return output.JSON(p.stdout, r)
 	}
@@ -139,20 +139,20 @@ func (p *program) printOffline(done string, r embed.RegistryReport) error {
 type offline interface {
 	// Restore makes a data directory's registry anew, from a backup. The new epochs exceed the epochs
 	// of the generation past.
-	Restore(dataDir string, backup io.Reader, past uint64) (embed.RegistryReport, error)
+	Restore(dataDir string, backup io.Reader, past uint64) (assembly.RegistryReport, error)
 	// Recover turns a data directory's registry into the registry of a sole node.
-	Recover(dataDir string) (embed.RegistryReport, error)
+	Recover(dataDir string) (assembly.RegistryReport, error)
 }
 
 // offlineHosts implements offline for the data directories of this machine.
 type offlineHosts struct{}
 
 // Restore implements offline.
-func (offlineHosts) Restore(dataDir string, backup io.Reader, past uint64) (embed.RegistryReport, error) {
-	return embed.Restore(dataDir, backup, past)
+func (offlineHosts) Restore(dataDir string, backup io.Reader, past uint64) (assembly.RegistryReport, error) {
+	return assembly.Restore(dataDir, backup, past)
 }
 
 // Recover implements offline.
-func (offlineHosts) Recover(dataDir string) (embed.RegistryReport, error) {
-	return embed.Recover(dataDir)
+func (offlineHosts) Recover(dataDir string) (assembly.RegistryReport, error) {
+	return assembly.Recover(dataDir)
 }

@@ -10,24 +10,24 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 )
 
 // fakeOffline remembers what was asked of data directories.
 type fakeOffline struct{ host *fakeHost }
 
-func (o fakeOffline) Restore(dataDir string, backup io.Reader, past uint64) (embed.RegistryReport, error) {
+func (o fakeOffline) Restore(dataDir string, backup io.Reader, past uint64) (assembly.RegistryReport, error) {
 	content, err := io.ReadAll(backup)
 	o.host.asked = append(o.host.asked, fmt.Sprintf("restore %s %s %d", dataDir, content, past))
 	if err == nil {
 		err = o.host.err
 	}
-	return embed.RegistryReport{DataDir: dataDir, Sessions: 7, SetAside: dataDir + "/registry.old-1"}, err
+	return assembly.RegistryReport{DataDir: dataDir, Sessions: 7, SetAside: dataDir + "/registry.old-1"}, err
 }
 
-func (o fakeOffline) Recover(dataDir string) (embed.RegistryReport, error) {
+func (o fakeOffline) Recover(dataDir string) (assembly.RegistryReport, error) {
 	o.host.asked = append(o.host.asked, "recover "+dataDir)
-	return embed.RegistryReport{DataDir: dataDir, Sessions: 1}, o.host.err
+	return assembly.RegistryReport{DataDir: dataDir, Sessions: 1}, o.host.err
 }
 
 func TestOfflineCommandsAreAboutTheDataDirectory(t *testing.T) {

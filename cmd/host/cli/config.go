@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/host/s3"
 	"github.com/snakepit-go/snakepit/host/web"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -149,7 +149,7 @@ func (p *program) configWarnings(file string, c *config.Config) []config.Warning
 	if len(c.Pools) == 0 {
 		return all
 	}
-	err := embed.Check(embed.Config{File: file, Environ: p.environ(), Set: p.opts.set, S3: s3.Driver()})
+	err := assembly.Check(assembly.Config{File: file, Environ: p.environ(), Set: p.opts.set, S3: s3.Driver()})
 	if err != nil {
 		all = append(all, config.Warning{Origin: config.Origin{Kind: config.FromFile, Name: file}, Text: "on this machine: " + errdefs.Of(err).Message})
 	}

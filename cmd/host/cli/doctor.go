@@ -10,7 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/doctor"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -50,7 +50,7 @@ func (p *program) doctor(ctx context.Context, args []string, fix bool) error {
 	d.DataDir = cfg.DataDir
 	d.NoAdapter = cfg.Adapter == noAdapter
 	if err == nil {
-		d.Preflight, err = embed.Examine(cfg)
+		d.Preflight, err = assembly.Examine(cfg)
 	}
 	d.Run(ctx, err)
 	if p.json() {

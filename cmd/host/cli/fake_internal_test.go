@@ -13,7 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/plugin/hardware"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -39,7 +39,7 @@ type fakeHost struct {
 	ended     error    // why the host ends by itself
 	endsWell  bool     // it does, for no such reason
 	onWait    func()   // called when a command begins to wait
-	report    embed.Report
+	report    assembly.Report
 
 	reload   backend.ConfigReload
 	reloaded chan struct{}    // gets a value when reload was asked for; may be nil
@@ -178,7 +178,7 @@ type outcome struct {
 	stdout, stderr string
 	launched       []backend.LaunchOptions
 	dialled        []string
-	swept          []embed.CleanupConfig
+	swept          []assembly.CleanupConfig
 }
 
 // runWith runs a command line in which every host is h.
@@ -213,7 +213,7 @@ func runWithEnv(ctx context.Context, t *testing.T, h *fakeHost, force <-chan str
 		o.launched = append(o.launched, l)
 		return h, ctx.Err()
 	}
-	p.runCleanup = func(_ context.Context, cfg embed.CleanupConfig) (embed.Report, error) {
+	p.runCleanup = func(_ context.Context, cfg assembly.CleanupConfig) (assembly.Report, error) {
 		o.swept = append(o.swept, cfg)
 		return h.report, h.err
 	}

@@ -20,7 +20,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/backend/backendtest"
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 )
 
 // update rewrites the golden files, docs/cli.md and docs/json.md: go test ./cmd/host/cli -update.
@@ -104,7 +104,7 @@ func TestTablesAreAsRecorded(t *testing.T) {
 		printStatus(&b, st, now), printPools(&b, st.Pools, now), printOverrides(&b, fixedOverrides()), printWorkers(&b, backendtest.Workers(), now), printSessions(&b, backendtest.Sessions(), now),
 		printSession(&b, backendtest.SessionDetails()[0], now), printSession(&b, backendtest.SessionDetails()[1], now),
 		printToolTable(&b, fixedTools()), printTools(&b, fixedTools()),
-		printReport(&b, fixedReport(embed.Ended)), printReport(&b, fixedReport(embed.WouldEnd)), printReport(&b, embed.Report{}),
+		printReport(&b, fixedReport(assembly.Ended)), printReport(&b, fixedReport(assembly.WouldEnd)), printReport(&b, assembly.Report{}),
 		printHardware(&b, fixedHardware()),
 	} {
 		if err != nil {
@@ -117,7 +117,7 @@ func TestTablesAreAsRecorded(t *testing.T) {
 func TestJSONHasTheKeysThatScriptsRelyOn(t *testing.T) {
 	t.Parallel()
 	h := &fakeHost{
-		tools: fixedTools(), status: backendtest.Status(), workers: backendtest.Workers(), sessions: backendtest.Sessions(), details: backendtest.SessionDetails(), report: fixedReport(embed.Ended),
+		tools: fixedTools(), status: backendtest.Status(), workers: backendtest.Workers(), sessions: backendtest.Sessions(), details: backendtest.SessionDetails(), report: fixedReport(assembly.Ended),
 		fakeOverrides: fakeOverrides{overrides: fixedOverrides()},
 	}
 	var b bytes.Buffer
@@ -162,8 +162,8 @@ func TestTextFromToolsCantDriveTheTerminal(t *testing.T) {
 		printStatus(&b, st, time.Time{}), printPools(&b, st.Pools, time.Time{}), printOverridden(&b, st.Pools), printOverrides(&b, []backend.PoolOverride{{Pool: evil, Knob: evil, Value: evil, Own: evil, From: evil, Note: evil}}), printEvents(&b, st.Pools), printSessions(&b, []backend.SessionStatus{{ID: evil, Worker: evil, Pool: evil}}, time.Time{}),
 		printSession(&b, backend.SessionDetails{SessionStatus: backend.SessionStatus{ID: evil, Pool: evil, Node: evil}, Affinity: evil, State: []backend.SessionValue{{Key: evil, Value: evil + "\u009b2J"}}}, time.Time{}),
 		printWorkers(&b, []backend.WorkerStatus{{ID: evil, State: evil, LastError: evil}}, time.Time{}),
-		printReport(&b, embed.Report{Cgroups: []embed.Cgroup{{Path: evil}}, Folders: []embed.Folder{{
-			State: embed.Abandoned, DataDir: evil, RunDir: evil, Note: evil, Processes: []embed.Process{{Command: evil, Token: evil}},
+		printReport(&b, assembly.Report{Cgroups: []assembly.Cgroup{{Path: evil}}, Folders: []assembly.Folder{{
+			State: assembly.Abandoned, DataDir: evil, RunDir: evil, Note: evil, Processes: []assembly.Process{{Command: evil, Token: evil}},
 			Removed: []string{evil}, Records: []string{evil},
 		}}}),
 	} {

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
@@ -15,7 +15,7 @@ const zombie = 5
 
 type hostProcess = timedProcess
 
-func openProcess(r embed.Record) (*hostProcess, error) { return openTimedProcess(r, processStart) }
+func openProcess(r assembly.Record) (*hostProcess, error) { return openTimedProcess(r, processStart) }
 
 func processStart(pid int) (time.Time, error) {
 	info, err := unix.SysctlKinfoProc("kern.proc.pid", pid)

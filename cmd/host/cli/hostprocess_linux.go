@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
@@ -14,7 +14,7 @@ type hostProcess struct{ handle *proc.Handle }
 
 // openProcess takes hold of the process that a record names. It fails with proc.ErrGone if that
 // process has ended, even if another process has its pid now.
-func openProcess(r embed.Record) (*hostProcess, error) {
+func openProcess(r assembly.Record) (*hostProcess, error) {
 	if r.Boot != proc.BootID() {
 		return nil, proc.ErrGone
 	}

@@ -5,7 +5,7 @@ package cli
 import (
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -13,7 +13,7 @@ import (
 type hostProcess struct{}
 
 // openProcess refuses: a pid alone may be another process's by now.
-func openProcess(r embed.Record) (*hostProcess, error) {
+func openProcess(r assembly.Record) (*hostProcess, error) {
 	e := errdefs.New(errdefs.Conflict, "this system can't verify that process %d is still the host", r.PID)
 	e.Hint = "press Ctrl-C where the host runs, or send it SIGTERM"
 	return nil, e

@@ -3,17 +3,17 @@ package cli
 import (
 	"cmp"
 
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/internal/joining"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // latestRecord describes the last host that has started in a data directory, even if it doesn't listen yet.
-func latestRecord(dir string) (embed.Record, error) {
+func latestRecord(dir string) (assembly.Record, error) {
 	if r, found := joining.Read(dir); found {
 		return r, nil
 	}
-	return embed.ReadRecord(dir)
+	return assembly.ReadRecord(dir)
 }
 
 func waitsToJoin(dir string) func() bool {
@@ -38,7 +38,7 @@ func (p *program) refuseJoining() error {
 	if !found {
 		return nil
 	}
-	if used, _ := embed.InUse(dir); !used {
+	if used, _ := assembly.InUse(dir); !used {
 		return nil
 	}
 	e := errdefs.New(errdefs.HostUnreachable, "the node in %s, process %d, isn't serving yet: it waits for its cluster, or builds the deployed version", dir, r.PID)

@@ -6,9 +6,9 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/internal/deploying"
 	"github.com/snakepit-go/snakepit/cmd/host/sdk"
 	"github.com/snakepit-go/snakepit/cmd/host/top"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/crashes"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/host/events"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	packfile "github.com/snakepit-go/snakepit/internal/pack"
@@ -66,7 +66,7 @@ func jsonOutputs() map[string][]jsonOutput {
 		"token revoke":     one(revokedToken{}),
 		"pack":             one(packfile.Manifest{}),
 		"pack show":        one(packfile.Manifest{}),
-		"setup":            one([]embed.PoolEnvironment{}),
+		"setup":            one([]assembly.PoolEnvironment{}),
 		"doctor":           one([]doctor.Finding{}),
 		"gen adapter":      one(generated{}),
 		"gen go":           one(generated{}),
@@ -92,14 +92,14 @@ func jsonOutputs() map[string][]jsonOutput {
 		"cluster transfer":     one(newLeader{}),
 		"cluster rebalance":    one(rebalanceResult{}),
 		"cluster backup":       one(backupResult{}),
-		"cluster restore":      one(embed.RegistryReport{}),
-		"cluster recover":      one(embed.RegistryReport{}),
+		"cluster restore":      one(assembly.RegistryReport{}),
+		"cluster recover":      one(assembly.RegistryReport{}),
 		"cluster init-tls":     one(tlsResult{}),
 		"config check":         one(checkView{}),
 		"config show":          one(configView{}),
 		"config defaults":      one([]knobView{}),
 		"config migrate":       one(migration{}),
-		"cleanup":              one(embed.Report{}),
+		"cleanup":              one(assembly.Report{}),
 		"hardware":             one(hardwareView{}),
 		"install-sdk":          one(sdk.Result{}),
 		"version":              {{when: "Without --licenses", value: build{}}, {when: "With --licenses", value: licenceList{}}},

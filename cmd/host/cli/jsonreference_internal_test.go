@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend/backendtest"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/plugin/hardware"
 )
 
@@ -39,7 +39,7 @@ func TestEachJSONOutputIsACommands(t *testing.T) {
 func TestPrintedJSONIsOfTheDocumentedType(t *testing.T) {
 	t.Parallel()
 	h := &fakeHost{
-		tools: fixedTools(), status: backendtest.Status(), workers: backendtest.Workers(), sessions: backendtest.Sessions(), details: backendtest.SessionDetails(), report: fixedReport(embed.Ended),
+		tools: fixedTools(), status: backendtest.Status(), workers: backendtest.Workers(), sessions: backendtest.Sessions(), details: backendtest.SessionDetails(), report: fixedReport(assembly.Ended),
 		fakeOverrides: fakeOverrides{overrides: fixedOverrides()},
 	}
 	for _, command := range []string{
@@ -276,12 +276,12 @@ func jsonType(typ reflect.Type) string {
 func foreignFields() map[reflect.Type]map[string]string {
 	const unknown = "; 0: unknown"
 	return map[reflect.Type]map[string]string{
-		reflect.TypeFor[embed.Report](): {
+		reflect.TypeFor[assembly.Report](): {
 			"dry_run": "nothing was removed",
 			"folders": "data directories and run folders",
 			"cgroups": "cgroups whose host is dead",
 		},
-		reflect.TypeFor[embed.Folder](): {
+		reflect.TypeFor[assembly.Folder](): {
 			"state":     "live, waiting or abandoned",
 			"data_dir":  "the data directory; empty: the host had none",
 			"run_dir":   "the folder with its sockets; empty: it no longer exists",
@@ -291,17 +291,17 @@ func foreignFields() map[reflect.Type]map[string]string {
 			"removed":   "paths of removed sockets, folders and files",
 			"records":   "ids of the workers whose records were removed",
 		},
-		reflect.TypeFor[embed.Cgroup](): {
+		reflect.TypeFor[assembly.Cgroup](): {
 			"path":      "the cgroup's folder",
 			"processes": "processes that were found only through this cgroup",
 		},
-		reflect.TypeFor[embed.Process](): {
+		reflect.TypeFor[assembly.Process](): {
 			"pid":     "process id",
 			"command": "its command line",
 			"token":   "last 8 digits of its worker's token; empty: it was found by its cgroup",
 			"outcome": "ended, would_end (with --dry-run), kept (waits for the next host) or stuck (couldn't be ended)",
 		},
-		reflect.TypeFor[embed.RegistryReport](): {
+		reflect.TypeFor[assembly.RegistryReport](): {
 			"data_dir":   "the data directory",
 			"node":       "id of its node",
 			"cluster":    "id of the new cluster",

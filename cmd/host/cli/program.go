@@ -13,8 +13,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/discover"
-	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/plugin/hardware"
 )
 
@@ -29,7 +29,7 @@ type program struct {
 	upgrades       <-chan struct{}        // gets SIGUSR2
 	dial           func(ctx context.Context, target string) (backend.Host, error)
 	launch         func(ctx context.Context, l backend.LaunchOptions) (backend.LocalHost, error)
-	runCleanup     func(ctx context.Context, cfg embed.CleanupConfig) (embed.Report, error)
+	runCleanup     func(ctx context.Context, cfg assembly.CleanupConfig) (assembly.Report, error)
 	detect         func(ctx context.Context) (hardware.Hardware, error)
 	offline        offline // what is done to the data directory of a stopped host
 
@@ -63,7 +63,7 @@ func newProgram(stdin io.Reader, stdout, stderr io.Writer) *program {
 		hangups:    func(chan<- os.Signal) {},
 		dial:       backend.Dial,
 		launch:     backend.Launch,
-		runCleanup: embed.Cleanup,
+		runCleanup: assembly.Cleanup,
 		detect:     hardware.New().Detect,
 		offline:    offlineHosts{},
 	}

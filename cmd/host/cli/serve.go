@@ -13,8 +13,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -346,7 +346,7 @@ type embeddedHost interface {
 	PageURL() string
 }
 
-var _ embeddedHost = (*embed.Host)(nil)
+var _ embeddedHost = (*assembly.Host)(nil)
 
 func urlOf(h backend.LocalHost) string {
 	if listening, ok := h.(embeddedHost); ok {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/adapters/python/venv"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	packfile "github.com/snakepit-go/snakepit/internal/pack"
 	"github.com/snakepit-go/snakepit/internal/uvproject"
@@ -48,7 +48,7 @@ other packs.`,
 			return err
 		}
 		p.warnOfUnreadRequirements(cfg, args)
-		all, err := embed.Setup(ctx, cfg, upgrade)
+		all, err := assembly.Setup(ctx, cfg, upgrade)
 		if err != nil {
 			return err
 		}
@@ -64,7 +64,7 @@ other packs.`,
 
 // warnOfUnreadRequirements is for `setup FILE.py`. Without the argument, setup and deploy read the
 // folder's lists of packages, and use the same lock.
-func (p *program) warnOfUnreadRequirements(cfg embed.Config, args []string) {
+func (p *program) warnOfUnreadRequirements(cfg assembly.Config, args []string) {
 	f, err := p.sourceOrUsual(args)
 	if err != nil || f.adapter == "" || f.config != "" || isPack(f.adapter) {
 		return
@@ -74,7 +74,7 @@ func (p *program) warnOfUnreadRequirements(cfg embed.Config, args []string) {
 		return
 	}
 	unread := []string{"requirements.txt"}
-	if found, err := embed.Examine(cfg); err == nil && found.Pools[0].Environment.Project == "" {
+	if found, err := assembly.Examine(cfg); err == nil && found.Pools[0].Environment.Project == "" {
 		unread = append(unread, "pyproject.toml")
 	}
 	for _, file := range unread {
@@ -105,14 +105,14 @@ func (p *program) sourceOrUsual(args []string) (f hostFlags, err error) {
 }
 
 // project returns the configuration of the host that setup and doctor are about.
-func (p *program) project(args []string) (embed.Config, error) {
+func (p *program) project(args []string) (assembly.Config, error) {
 	f, err := p.sourceOrUsual(args)
 	if err != nil {
-		return embed.Config{}, err
+		return assembly.Config{}, err
 	}
 	l, c, err := p.newLaunch(f)
 	if err != nil {
-		return embed.Config{}, err
+		return assembly.Config{}, err
 	}
 	l.BesideAdapter = true
 	if len(c.Pools) == 0 {
@@ -130,11 +130,11 @@ func (p *program) project(args []string) (embed.Config, error) {
 
 // linkEnvironment makes .venv a link to the environment that all pools share, and reports whether it
 // did. It replaces an existing .venv only if that is a link to another such environment.
-func linkEnvironment(all []embed.PoolEnvironment) bool {
+func linkEnvironment(all []assembly.PoolEnvironment) bool {
 	if fileExists(uvproject.LockFile) { // .venv is uv's, and `uv sync` would remove the SDK from the shared environment.
 		return false
 	}
-	if len(all) == 0 || slices.ContainsFunc(all, func(e embed.PoolEnvironment) bool { return e.Dir != all[0].Dir }) {
+	if len(all) == 0 || slices.ContainsFunc(all, func(e assembly.PoolEnvironment) bool { return e.Dir != all[0].Dir }) {
 		return false
 	}
 	if to, err := os.Readlink(".venv"); err == nil && filepath.Dir(to) == filepath.Dir(all[0].Dir) {
@@ -144,7 +144,7 @@ func linkEnvironment(all []embed.PoolEnvironment) bool {
 }
 
 // pruneBeside removes the unused environments from the folders that hold the pools' environments.
-func (p *program) pruneBeside(ctx context.Context, all []embed.PoolEnvironment) error {
+func (p *program) pruneBeside(ctx context.Context, all []assembly.PoolEnvironment) error {
 	pruned := map[string]bool{}
 	for _, e := range all {
 		folder := filepath.Dir(e.Dir)
@@ -161,15 +161,15 @@ func (p *program) pruneBeside(ctx context.Context, all []embed.PoolEnvironment) 
 }
 
 // prunePacks removes the unused copies of packs from the pools' caches.
-func (p *program) prunePacks(ctx context.Context, cfg embed.Config) error {
-	found, err := embed.Examine(cfg)
+func (p *program) prunePacks(ctx context.Context, cfg assembly.Config) error {
+	found, err := assembly.Examine(cfg)
 	for _, pool := range found.Pools {
 		err = errors.Join(err, packfile.Cache{Environments: pool.Environment.Cache, Progress: p.stderr}.Prune(ctx))
 	}
 	return err
 }
 
-func (p *program) printEnvironments(all []embed.PoolEnvironment, linked bool) error {
+func (p *program) printEnvironments(all []assembly.PoolEnvironment, linked bool) error {
 	if p.json() {
 		return output.JSON(p.stdout, output.Filled(all))
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/discover"
-	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -138,7 +138,7 @@ const (
 // run stops hosts until none has the data directory, since a host that is being upgraded has a successor.
 func (s *stopping) run(ctx context.Context) error {
 	for {
-		if used, err := embed.InUse(s.dir); err != nil || !used {
+		if used, err := assembly.InUse(s.dir); err != nil || !used {
 			return err
 		}
 		r, process, err := s.find()
@@ -160,7 +160,7 @@ func (s *stopping) run(ctx context.Context) error {
 }
 
 // find takes hold of the host's process. The process is nil if the record names no live process.
-func (s *stopping) find() (embed.Record, *hostProcess, error) {
+func (s *stopping) find() (assembly.Record, *hostProcess, error) {
 	r, err := latestRecord(s.dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return r, nil, nil
@@ -184,7 +184,7 @@ func (s *stopping) find() (embed.Record, *hostProcess, error) {
 }
 
 // isClear fails unless a record says which process it means.
-func (s *stopping) isClear(r embed.Record) error {
+func (s *stopping) isClear(r assembly.Record) error {
 	e := &errdefs.Error{Reason: errdefs.Conflict}
 	switch {
 	case !files.Same(r.DataDir, s.dir):
@@ -200,7 +200,7 @@ func (s *stopping) isClear(r embed.Record) error {
 }
 
 // mayEnd refuses a process that has other work, or that would only be started again.
-func (s *stopping) mayEnd(r embed.Record) error {
+func (s *stopping) mayEnd(r assembly.Record) error {
 	e := &errdefs.Error{Reason: errdefs.Conflict}
 	switch {
 	case !r.OwnProcess:
@@ -238,7 +238,7 @@ func (s *stopping) awaitRecord(ctx context.Context) error {
 
 // end asks a process to stop and waits until it has ended. A host that stops already isn't asked
 // again: the second signal cuts its calls off, which is what force wants.
-func (s *stopping) end(ctx context.Context, r embed.Record, process *hostProcess) error {
+func (s *stopping) end(ctx context.Context, r assembly.Record, process *hostProcess) error {
 	s.pid = r.PID
 	s.asked = time.Now()
 	s.unclear = time.Time{}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
@@ -19,7 +19,7 @@ import (
 // standIn is a process that has a data directory as a host does, and ends at SIGTERM.
 type standIn struct {
 	dir    string
-	record embed.Record
+	record assembly.Record
 	ended  chan struct{}
 }
 
@@ -45,7 +45,7 @@ func newStandIn(t *testing.T) *standIn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.record = embed.Record{
+	s.record = assembly.Record{
 		PID: id.PID, Start: id.Start, Boot: proc.BootID(), PIDNamespace: proc.PIDNamespace(), DataDir: s.dir, OwnProcess: true, StartedAt: time.Now(),
 	}
 	return s
@@ -87,15 +87,15 @@ func TestStopSignalsNoOtherProcess(t *testing.T) {
 	t.Parallel()
 	elsewhere := t.TempDir()
 	for name, c := range map[string]struct {
-		change func(r *embed.Record)
+		change func(r *assembly.Record)
 		want   string
 	}{
-		"a program with a host in it":   {func(r *embed.Record) { r.OwnProcess = false }, "inside another program, process "},
-		"a copy of the directory":       {func(r *embed.Record) { r.DataDir = elsewhere }, "is a copy"},
-		"another container":             {func(r *embed.Record) { r.PIDNamespace = "pid:[1]" }, "another container"},
-		"a pid that was used again":     {func(r *embed.Record) { r.Start-- }, "hasn't ended in time"},
-		"a pid from before the restart": {func(r *embed.Record) { r.Boot = "another" }, "hasn't ended in time"},
-		"a host that stops already":     {func(r *embed.Record) { r.Stopping = true }, "goes on stopping"},
+		"a program with a host in it":   {func(r *assembly.Record) { r.OwnProcess = false }, "inside another program, process "},
+		"a copy of the directory":       {func(r *assembly.Record) { r.DataDir = elsewhere }, "is a copy"},
+		"another container":             {func(r *assembly.Record) { r.PIDNamespace = "pid:[1]" }, "another container"},
+		"a pid that was used again":     {func(r *assembly.Record) { r.Start-- }, "hasn't ended in time"},
+		"a pid from before the restart": {func(r *assembly.Record) { r.Boot = "another" }, "hasn't ended in time"},
+		"a host that stops already":     {func(r *assembly.Record) { r.Stopping = true }, "goes on stopping"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -5,8 +5,8 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/discover"
-	"github.com/snakepit-go/snakepit/host/embed"
 )
 
 // callView shows people what a stopping host waits for.
@@ -18,7 +18,7 @@ type callView struct {
 
 // nameAwaitedJobs says which jobs the host waits for, and reports whether it has said so.
 func (s *stopping) nameAwaitedJobs(view *callView) bool {
-	r, err := embed.ReadRecord(s.dir)
+	r, err := assembly.ReadRecord(s.dir)
 	if err != nil || r.Awaits == "" {
 		return false
 	}
@@ -30,7 +30,7 @@ func (s *stopping) nameAwaitedJobs(view *callView) bool {
 }
 
 // watchCalls connects to the host before it stops. Where that fails the view is empty.
-func (s *stopping) watchCalls(ctx context.Context, r embed.Record) *callView {
+func (s *stopping) watchCalls(ctx context.Context, r assembly.Record) *callView {
 	if !output.IsTerminal(s.stderr) || s.json() {
 		return &callView{}
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/discover"
-	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -96,12 +96,12 @@ func (p *program) logDir() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	dir := embed.LogDir(place.Dir)
+	dir := assembly.LogDir(place.Dir)
 	if _, err := os.Stat(dir); err == nil || place.Named {
 		return dir, nil
 	}
 	if found, err := discover.Find(place, p.getenv); err == nil && found.Host.DataDir != "" {
-		return embed.LogDir(found.Host.DataDir), nil
+		return assembly.LogDir(found.Host.DataDir), nil
 	}
 	return dir, nil
 }

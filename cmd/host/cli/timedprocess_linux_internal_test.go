@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
@@ -33,12 +33,12 @@ func TestWithoutHandlesOnlyTheProcessOfTheRecordIsSignalled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, r := range []embed.Record{{PID: pid, StartedAt: start.Add(-time.Millisecond)}, {PID: 0, StartedAt: start}, {PID: -1, StartedAt: start}} {
+	for _, r := range []assembly.Record{{PID: pid, StartedAt: start.Add(-time.Millisecond)}, {PID: 0, StartedAt: start}, {PID: -1, StartedAt: start}} {
 		if _, err := openTimedProcess(r, startInTicks); !errors.Is(err, proc.ErrGone) {
 			t.Errorf("%+v is taken for a live host: %v", r, err)
 		}
 	}
-	host, err := openTimedProcess(embed.Record{PID: pid, StartedAt: start.Add(time.Millisecond)}, startInTicks)
+	host, err := openTimedProcess(assembly.Record{PID: pid, StartedAt: start.Add(time.Millisecond)}, startInTicks)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
@@ -24,7 +24,7 @@ type timedProcess struct {
 
 // openTimedProcess finds the process that a record names, or fails with proc.ErrGone. The host had the pid
 // when it began, so a process that has started since is another one.
-func openTimedProcess(r embed.Record, startOf func(pid int) (time.Time, error)) (*timedProcess, error) {
+func openTimedProcess(r assembly.Record, startOf func(pid int) (time.Time, error)) (*timedProcess, error) {
 	if r.PID <= 0 {
 		return nil, proc.ErrGone
 	}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/embed"
 )
 
 func TestKnobThatExceedsTheContainerIsNamed(t *testing.T) {
@@ -27,7 +27,7 @@ func TestKnobThatExceedsTheContainerIsNamed(t *testing.T) {
 		}
 		var said []string
 		d := Doctor{Report: func(f Finding) { said = append(said, f.String()) }}
-		d.Config, d.Pools = c, []embed.PoolPreflight{{Pool: c.Pools[0]}}
+		d.Config, d.Pools = c, []assembly.PoolPreflight{{Pool: c.Pools[0]}}
 		d.container(0)
 		d.container(512 << 20)
 		if len(said) != 1 || !strings.Contains(said[0], want) {

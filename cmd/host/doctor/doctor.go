@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/internal/container"
 	"github.com/snakepit-go/snakepit/internal/safetext"
 	"github.com/snakepit-go/snakepit/plugin/hardware"
@@ -45,7 +45,7 @@ func (f Finding) String() string {
 
 // Doctor checks one host.
 type Doctor struct {
-	embed.Preflight
+	assembly.Preflight
 
 	DataDir   string
 	NoAdapter bool // no adapter was named, and the pool's adapter is a placeholder

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/cmd/host/doctor"
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/plugin/hardware"
 	"github.com/snakepit-go/snakepit/plugin/worker"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -58,7 +58,7 @@ func examine(t *testing.T, kind string, knobs ...string) doctor.Doctor {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	preflight, err := embed.Examine(embed.Config{Adapter: "exec:" + program + " worker " + kind, DataDir: dir, Set: knobs, Environ: []string{}})
+	preflight, err := assembly.Examine(assembly.Config{Adapter: "exec:" + program + " worker " + kind, DataDir: dir, Set: knobs, Environ: []string{}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/discover"
-	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/arena"
 	"github.com/snakepit-go/snakepit/plugin/shim"
@@ -58,7 +58,7 @@ func makePrivate(dir string) bool {
 
 // dataDirectory checks the data directory, and reports whether a host runs there.
 func (d Doctor) dataDirectory() (running bool) {
-	running, _ = embed.InUse(d.DataDir) // a directory that can't be read is reported below as not writable
+	running, _ = assembly.InUse(d.DataDir) // a directory that can't be read is reported below as not writable
 	switch {
 	case !d.Writable:
 		d.report(Failed, "data directory", d.DataFolder+" is no folder that this user can write", "name another with --data-dir, or run this as the host's user")

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/adapters/python/environment"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/host/jsontool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -21,7 +21,7 @@ const (
 	slowStart = 5 * time.Second
 )
 
-func (d Doctor) checkPool(ctx context.Context, p embed.PoolPreflight) {
+func (d Doctor) checkPool(ctx context.Context, p assembly.PoolPreflight) {
 	env, ok := d.python(ctx, p.Environment)
 	if !ok {
 		return

@@ -11,8 +11,8 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/client"
-	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/internal/slow"
@@ -263,7 +263,7 @@ func TestStatusNamesAMissingPoolThatJobsWaitFor(t *testing.T) {
 	r.must(r.Call(t.Context(), jobwire.Tool, jobwire.Request{Op: jobwire.Pause}, nil))
 	r.work("a")
 	r.must(r.Close())
-	r.cfg.Adapter, r.cfg.Pools = "", []embed.Pool{{Name: "renamed", Adapter: r.cfg.Adapter}}
+	r.cfg.Adapter, r.cfg.Pools = "", []assembly.Pool{{Name: "renamed", Adapter: r.cfg.Adapter}}
 	r.start()
 	r.until("a warning", func() bool { return strings.Contains(strings.Join(r.Warnings(), " "), "wait for the pool default") })
 }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/client"
-	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/host/sqlite"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -21,10 +21,10 @@ type args = map[string]any
 
 // rig is a data directory on which hosts with real workers follow each other.
 type rig struct {
-	*embed.Host
+	*assembly.Host
 
 	t     *testing.T
-	cfg   embed.Config
+	cfg   assembly.Config
 	notes string
 }
 
@@ -33,13 +33,13 @@ func newRig(t *testing.T, set ...string) *rig {
 	python, _ := filepath.Abs("../../../.venv/bin/python")
 	r := &rig{t: t, notes: t.TempDir()}
 	knobs := []string{"python=" + cmp.Or(os.Getenv("SNAKEPIT_TEST_PYTHON"), python), "env.NOTES=" + r.notes, "pool_size=2", "orphan_grace=1m"}
-	r.cfg = embed.Config{Adapter: "testdata/tools.py", DataDir: t.TempDir(), Serve: true, Jobs: sqlite.Driver(), Set: append(knobs, set...)}
+	r.cfg = assembly.Config{Adapter: "testdata/tools.py", DataDir: t.TempDir(), Serve: true, Jobs: sqlite.Driver(), Set: append(knobs, set...)}
 	return r
 }
 
 func (r *rig) start() *rig {
 	r.t.Helper()
-	h, err := embed.Start(r.t.Context(), r.cfg)
+	h, err := assembly.Start(r.t.Context(), r.cfg)
 	r.must(err)
 	r.Host = h
 	r.t.Cleanup(func() {

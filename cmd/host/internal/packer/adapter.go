@@ -14,7 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/python"
 	"github.com/snakepit-go/snakepit/adapters/python/environment"
 	"github.com/snakepit-go/snakepit/cmd/host/internal/deploying"
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/internal/bundle"
 	"github.com/snakepit-go/snakepit/internal/bundle/packing"
 	"github.com/snakepit-go/snakepit/internal/files"
@@ -31,8 +31,8 @@ type source struct {
 }
 
 // findSource chooses the folder: the configuration's, else the project's, else that of the adapter's file, else the current one.
-func findSource(cfg embed.Config) (source, error) {
-	found, err := embed.Examine(cfg)
+func findSource(cfg assembly.Config) (source, error) {
+	found, err := assembly.Examine(cfg)
 	if err != nil {
 		return source{}, err
 	}

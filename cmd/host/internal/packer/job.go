@@ -14,14 +14,14 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
-	"github.com/snakepit-go/snakepit/host/embed"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/internal/pack"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // Job says what is to be packed.
 type Job struct {
-	Config   embed.Config // of a host with one pool
+	Config   assembly.Config // of a host with one pool
 	Out      string
 	NoPython bool
 	Progress io.Writer
@@ -43,7 +43,7 @@ type draft struct {
 // Run writes the pack, and returns its parts with the largest first. After an error, Out is as it was.
 func (j Job) Run(ctx context.Context) ([]Part, error) {
 	if runtime.GOOS != "linux" {
-		return nil, pack.Refusef("pack in a Linux container, or ship the adapter's files in embed.Config.FS", "packs are made on Linux, and for Linux")
+		return nil, pack.Refusef("pack in a Linux container, or ship the adapter's files in assembly.Config.FS", "packs are made on Linux, and for Linux")
 	}
 	d := &draft{Job: j, entries: pack.Entries{}}
 	err := d.run(ctx)

@@ -1,0 +1,56 @@
+package assembly
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+
+	"github.com/snakepit-go/snakepit/host/internal/datadir"
+	"github.com/snakepit-go/snakepit/internal/backupfile"
+	"github.com/snakepit-go/snakepit/internal/bucket"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// withJobStore passes use a consistent copy of the SQLite store of jobs, if the host has one. The copy can't be read
+// after the end of ctx.
+//
+// A backup takes the jobs before the sessions. So no job is done in a backup whose sessions lack that job's changes.
+func (h *Host) withJobStore(ctx context.Context, use func(store io.Reader, size int64) error) error {
+	if _, err := os.Stat(h.dirs.InData(jobstore.File)); errors.Is(err, fs.ErrNotExist) {
+		return nil // A host without jobs is backed up even if its disk is full.
+	}
+	store, err := h.dirs.OpenSnapshot(func(path string) (bool, error) { return h.jobs.Snapshot(ctx, path) })
+	if err != nil || store == nil {
+		return err
+	}
+	defer func() { _ = store.Close() }() // it was only read
+	defer context.AfterFunc(ctx, func() { _ = store.Close() })()
+	err = use(store, store.Size)
+	if err != nil && ctx.Err() != nil {
+		return errdefs.Ended(ctx, "while the jobs were backed up")
+	}
+	return err
+}
+
+// restoreJobs writes a backup's store of jobs into a new folder, if it has one. It returns the registry's backup.
+func restoreJobs(backup io.Reader, folder string) (registry io.Reader, isRestored bool, err error) {
+	if f, ok := backup.(*bucket.File); ok {
+		if f.WriteJobs == nil {
+			return f, false, nil
+		}
+		err := datadir.WriteJobStore(folder, f.WriteJobs)
+		if errors.Is(err, bucket.ErrJobsLost) {
+			return f, false, os.RemoveAll(folder)
+		}
+		return f, true, err
+	}
+	r := bufio.NewReader(backup)
+	if hasJobs, err := backupfile.HasJobs(r); err != nil || !hasJobs {
+		return r, false, err
+	}
+	return r, true, datadir.WriteJobStore(folder, func(w io.Writer) error { return backupfile.ReadJobs(r, w) })
+}

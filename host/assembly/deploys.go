@@ -1,0 +1,123 @@
+package assembly
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/snakepit-go/snakepit/cluster/link"
+	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/internal/deploy"
+	"github.com/snakepit-go/snakepit/internal/defaults"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// openDeploys makes the reconciler, and loads a version that was deployed while the host didn't run. The
+// registry is open, and the engine isn't made yet.
+func (h *Host) openDeploys(ctx context.Context) error {
+	if h.set.deployed.store == nil {
+		return nil
+	}
+	cfg := deploy.Config{
+		Registry: h.registry, Store: h.set.deployed.store, Pools: &deployedPools{h: h, mixed: map[string]bool{}},
+		Runs: h.set.deployed.Release, Logger: h.logger.Named("deploy"), Redact: h.logPolicy.Redact,
+		FailingPools: h.failingPools, OnEnd: h.auditRollout,
+	}
+	if h.node == nil {
+		cfg.Alone = cmp.Or(h.set.host.Node, defaults.Node)
+	}
+	h.deploys = deploy.NewReconciler(cfg)
+	if h.Quorum() {
+		if err := h.deploys.Start(ctx, h.startWith); err != nil {
+			return err
+		}
+	}
+	if d := h.set.deployed; d.Dir != "" {
+		_, _ = fmt.Fprintf(h.cfg.progress(), "the deployed version %d runs in the pools: %s\n", d.Number, strings.Join(d.Pools, ", ")) // progress may be lost
+	}
+	return nil
+}
+
+// startWith replaces the release in the settings of a host that has no engine yet.
+func (h *Host) startWith(ctx context.Context, r deploy.Release) error {
+	defer h.announceWait()()
+	next, err := h.loadRelease(ctx, r)
+	if err != nil {
+		return err
+	}
+	h.logNewWarnings(h.set.loaded, next.loaded)
+	h.set.src, h.set.deployed = next.src, next.deployed
+	h.set.replacePools(next)
+	h.telemetry.SetPools(namesOf(next.pools))
+	return nil
+}
+
+// followDeploys runs the reconciler until ctx ends or the host begins to stop.
+func (h *Host) followDeploys(ctx context.Context) {
+	if h.deploys == nil {
+		return
+	}
+	ctx, release := h.untilShutdown(ctx)
+	defer release()
+	for _, needed := range []<-chan struct{}{h.engine.Seated(), h.registry.Ready()} {
+		select {
+		case <-needed:
+		case <-ctx.Done():
+			return
+		}
+	}
+	h.deploys.Run(ctx)
+}
+
+// awaitPools blocks until the pools with which the host starts have their workers.
+func (h *Host) awaitPools(ctx context.Context) error {
+	group, ctx := errgroup.WithContext(ctx)
+	for _, name := range namesOf(h.set.pools) {
+		group.Go(func() error {
+			if h.set.deployed.Has(name) {
+				return h.awaitDeployedPool(ctx, name)
+			}
+			err := h.engine.ReadyPool(ctx, name, 0)
+			if slices.Contains(h.poolNames(), name) {
+				return err
+			}
+			return nil // A reload has removed the pool meanwhile.
+		})
+	}
+	return group.Wait()
+}
+
+// awaitDeployedPool doesn't fail for a pool that can't start, since only a running host can be rolled back.
+func (h *Host) awaitDeployedPool(ctx context.Context, name string) error {
+	ended := h.builds.observer(name) // systemd's time for the start is reckoned from the host's own pools alone.
+	defer ended()
+	err := h.engine.ReadyPool(ctx, name, 0)
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	h.logger.Error("a deployed pool can't start; the host goes on, and keeps trying", "pool", name, "error", err)
+	return nil
+}
+
+// checkDeployed fails while the host lacks the pools that are deployed.
+func (h *Host) checkDeployed() error {
+	if d := h.applied.Load().deployed; d.IsWithheld() {
+		return errdefs.New(errdefs.NoWorkers, "this node doesn't run the deployed version %d yet: `snakepit status` says why", d.Number)
+	}
+	if h.deploys.MustGiveWay(h.applied.Load().deployed.Release) {
+		return errdefs.New(errdefs.NoWorkers, "this node has missed a deploy, and is catching up")
+	}
+	return nil
+}
+
+// clientName names the client of a request: by its token, or else by its certificate.
+func clientName(ctx context.Context) string {
+	if p := access.Of(ctx); p != nil {
+		return p.Name
+	}
+	return cmp.Or(link.Caller(ctx).Name, "(local)")
+}

@@ -1,0 +1,96 @@
+package assembly
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"sync/atomic"
+
+	"github.com/snakepit-go/snakepit/internal/memorystore"
+	"github.com/snakepit-go/snakepit/internal/registry"
+)
+
+// memorySocket is in the run folder. Its path is shorter than that of any worker's socket, whose length
+// the launcher checks.
+const memorySocket = "memory.sock"
+
+// hostMemory has the parts that keep the memory of sessions.
+type hostMemory struct {
+	store  *memorystore.Store // nil until openMemory
+	server memorystore.Server // answers other nodes
+	local  *registry.Local    // the registry of a private host; nil: the host has a data directory
+
+	newWorkers    chan struct{} // capacity 1; see noteNewWorkers
+	stranded      atomic.Pointer[[]strandedSession]
+	backupWarning atomic.Pointer[string] // nil: the latest scheduled backup has all that it was to include
+}
+
+// keepMemoryOfLostLog saves the checkpoints from the store's collector if the registry has lost its log, and with it
+// the records of the latest checkpoints.
+func (h *Host) keepMemoryOfLostLog() {
+	if h.registry == nil || !h.registry.HasLostLog() {
+		return
+	}
+	kept, err := h.dirs.KeepMemory()
+	switch {
+	case err != nil:
+		h.logger.Error("the registry has lost its log, and the checkpoints that it no longer names can't be kept", "error", err)
+	case kept != "":
+		h.logger.Error("the registry has lost its log, so the checkpoints of sessions are kept in a second folder; remove it when you don't need them", "folder", kept)
+	}
+}
+
+// openMemory makes the store, which touches nothing before it's used. It takes copies from now on: a new member may
+// need minutes to build its code, and the only other node may need it for each second copy.
+func (h *Host) openMemory() {
+	cfg := memorystore.Config{
+		Dir: h.dirs.Memory(), Prepare: h.dirs.PrepareMemory,
+		Socket: filepath.Join(h.dirs.Run(), memorySocket),
+		Limit:  h.set.host.MaxMemoryStore, Copies: h.set.host.MemoryCopies, NoSync: h.dirs.Data() == "", Logger: h.logger.Named("memory"),
+	}
+	if h.registry != nil {
+		cfg.Registry = h.registry.Memories()
+	} else {
+		cfg.Registry = h.memory.local.Memories()
+	}
+	if h.node != nil {
+		cfg.Cluster = h.node.MemoryCluster()
+	}
+	h.memory.store, h.memory.newWorkers = memorystore.New(cfg), make(chan struct{}, 1)
+	h.memory.server.Bind(h.memory.store)
+	if h.node != nil {
+		h.node.UseMemoryStore(h.memory.store)
+	}
+}
+
+// memoryUsage has the store's figures for the metrics.
+func (h *Host) memoryUsage() memorystore.Usage {
+	usage := h.memory.store.Usage()
+	census, _ := h.memory.store.Census()
+	usage.Missing = census.Missing
+	return usage
+}
+
+// memoryWarnings counts the sessions whose checkpoint has too few copies or none, or can't be loaded.
+func (h *Host) memoryWarnings() (all []string) {
+	census, _ := h.memory.store.Census()
+	if census.Missing > 0 {
+		all = append(all, fmt.Sprintf("no node that is up has the memory of %d of the sessions: `snakepit sessions` shows them under TROUBLE", census.Missing))
+	}
+	if census.Short > 0 {
+		all = append(all, fmt.Sprintf("the memory of %d of the sessions has fewer than %d live copies: see `snakepit cluster status`", census.Short, census.Wanted))
+	}
+	if text := h.strandedWarning(); text != "" {
+		all = append(all, text)
+	}
+	if census.Unloadable == 0 { // MemoryStats reads all sessions.
+		return all
+	}
+	if text, hint := h.engine.MemoryStats().UnloadableWarning(); text != "" {
+		all = append(all, text+": "+hint)
+	}
+	return all
+}
+
+// evacuateMemory gives other nodes the checkpoints that only this node has.
+func (h *Host) evacuateMemory(ctx context.Context) error { return h.memory.store.Evacuate(ctx) }

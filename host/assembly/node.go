@@ -1,0 +1,115 @@
+package assembly
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/internal/node"
+	"github.com/snakepit-go/snakepit/internal/joining"
+	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// openNode opens the cluster's port and the node's registry. It blocks until the registry has
+// caught up, or has waited in vain for a majority. After an error, closeFiles closes what is open.
+func (h *Host) openNode(ctx context.Context) (err error) {
+	if h.dirs.Data() == "" {
+		e := errdefs.New(errdefs.InvalidConfig, "a node of a cluster needs a data directory")
+		e.Hint = "give it one: its Raft log must survive a restart"
+		return e
+	}
+	defer h.announceWait()()
+	if h.node, err = node.Listen(ctx, h.nodeConfig()); err != nil {
+		return err
+	}
+	if h.registry, err = h.node.OpenRegistry(ctx); err != nil {
+		return err
+	}
+	if err := h.node.AwaitQuorum(ctx); err != nil {
+		return err
+	}
+	if !h.hasName() {
+		h.set.host.Node, h.record.Node = h.registry.ID(), h.registry.ID()
+	}
+	return nil
+}
+
+func (h *Host) nodeConfig() node.Config {
+	return node.Config{
+		Knobs: h.set.host, Named: h.hasName(), Version: h.record.Version, Machine: h.machine(),
+		SecretFile: h.set.loaded.ClusterSecretPath(), DefaultTLSDir: h.defaultTLSDir(), NamedByMachine: h.set.loaded.Origin("node").Kind == config.Derived,
+		Dir: h.dirs.Registry(), RunBases: h.dirs.RunBases(), Launcher: h.launcher.Launcher, Logger: h.logger,
+		OnEvent: h.telemetry.ClusterEvent, OnOverrides: h.onOverrides, Upgrading: h.upgrading.Load, StopHost: h.beginShutdown,
+		Services: h.registerPeerServices, FailingPools: h.failingPools, Reports: h.clusterReports, Evacuate: h.evacuateMemory,
+	}
+}
+
+// refuseToCloseOpenPort ends an upgrade that would cut this node off, while the predecessor still serves.
+func (h *Host) refuseToCloseOpenPort(ctx context.Context) error {
+	err := node.CheckUpgrade(ctx, node.Config{
+		Knobs: h.set.host, Dir: h.dirs.Registry(), SecretFile: h.set.loaded.ClusterSecretPath(), DefaultTLSDir: h.defaultTLSDir(),
+	})
+	if err != nil {
+		h.inherited.Refuse("", errdefs.Of(err))
+	}
+	return err
+}
+
+func (h *Host) defaultTLSDir() string { return h.dirs.InData("tls") }
+
+// hasName reports whether the configuration names the host. The default name is the
+// same on all hosts, so a node of a cluster can't use it.
+func (h *Host) hasName() bool { return !h.set.loaded.Origin("node").IsDefault() }
+
+func (h *Host) machine() driver.MachineID {
+	return driver.MachineID{
+		Machine: cmp.Or(h.set.host.MachineID, proc.MachineID()), Boot: proc.BootID(), PIDNamespace: proc.PIDNamespace(),
+	}
+}
+
+// Cluster returns this host's node; nil for a host by itself.
+func (h *Host) Cluster() *cluster.Node {
+	if h.node == nil {
+		return nil
+	}
+	return h.registry
+}
+
+// ClusterAddress is embed.Host.ClusterAddress, which has its description.
+func (h *Host) ClusterAddress() string {
+	if h.node == nil {
+		return ""
+	}
+	return h.node.Addr()
+}
+
+// Quorum is embed.Host.Quorum, which has its description.
+func (h *Host) Quorum() bool { return h.node == nil || h.node.Quorum() }
+
+// Left is embed.Host.Left, which has its description.
+func (h *Host) Left() bool { return h.node != nil && h.node.Leaving() }
+
+// Leave is embed.Host.Leave, which has its description.
+func (h *Host) Leave(ctx context.Context) error {
+	if err := h.refuseEnded(); err != nil {
+		return err
+	}
+	if h.node == nil {
+		return errdefs.New(errdefs.Conflict, "this host isn't a node of a cluster")
+	}
+	if err := h.node.PrepareLeave(ctx); err != nil {
+		return err
+	}
+	return h.Shutdown(ctx)
+}
+
+// announceWait lets `status` and `stop` find a host that doesn't listen yet.
+func (h *Host) announceWait() (withdraw func()) {
+	if h.inherited != nil || len(h.launcher.Survivors()) > 0 { // Workers need an orderly stop, after the start.
+		return func() {}
+	}
+	return joining.Announce(h.record)
+}

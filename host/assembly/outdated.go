@@ -1,0 +1,57 @@
+package assembly
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/snakepit-go/snakepit/adapters/python/environment"
+	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/host/pool"
+)
+
+const outdatedText = "the workers keep their packages, and the pool's requirements ask for others: run `snakepit reload --config`"
+
+// reportOutdatedEnvironments logs each pool whose workers have other packages than a new start
+// would give them. An empty name stands for all pools.
+func (h *Host) reportOutdatedEnvironments(ctx context.Context, name string) {
+	next, err := loadWithDeployment(h.cfg, h.overrides(), h.applied.Load().deployed)
+	if err != nil {
+		return // A reload of workers doesn't need the configuration, and ReloadConfig reports its errors.
+	}
+	now := h.applied.Load()
+	for i, p := range next.pools {
+		if name != "" && p.Name != name {
+			continue
+		}
+		env, err := next.environmentOf(ctx, i).Find(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err != nil:
+			h.reportOutdated(p.Name, "the workers keep their packages: "+err.Error())
+		case now.isOutdated(p.Name, env):
+			h.reportOutdated(p.Name, outdatedText)
+		case env.Warning != "" && !now.hasWarned(env.Warning):
+			h.reportOutdated(p.Name, env.Warning)
+		}
+	}
+}
+
+// isOutdated reports whether a pool runs in another environment than wanted.
+func (s *settings) isOutdated(name string, wanted environment.Environment) bool {
+	i := slices.IndexFunc(s.pools, func(p pool.Config) bool { return p.Name == name })
+	if i < 0 || wanted.Dir == "" && !wanted.Missing {
+		return false
+	}
+	used, _ := os.Stat(filepath.Dir(filepath.Dir(s.pools[i].Command.Path))) // nil is the same as no file
+	found, _ := os.Stat(wanted.Dir)
+	return !os.SameFile(used, found)
+}
+
+func (s *settings) hasWarned(text string) bool {
+	return slices.ContainsFunc(s.loaded.Warnings, func(w config.Warning) bool { return w.Text == text })
+}
+
+func (h *Host) reportOutdated(pool, text string) { h.notify(text, "pool", pool) }

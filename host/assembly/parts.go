@@ -1,0 +1,174 @@
+package assembly
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"runtime"
+	"time"
+
+	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/host/crashes"
+	"github.com/snakepit-go/snakepit/host/internal/node"
+	"github.com/snakepit-go/snakepit/internal/registry"
+	"github.com/snakepit-go/snakepit/plugin"
+	"github.com/snakepit-go/snakepit/plugin/ledger"
+)
+
+// lockWait bounds the wait for the ledger's lock. A killed host's lock can outlast the
+// host: a child that is between fork and exec holds every file that the host had open.
+const lockWait = 2 * time.Second
+
+// openParts opens the files, the registry and the listeners, and finds what the last host
+// left. No worker is launched before launchParts.
+func (h *Host) openParts(ctx context.Context) (err error) {
+	h.openTelemetry(ctx)
+	if err := h.openHTTP(ctx); err != nil {
+		return err
+	}
+	if h.ledger, err = ledger.Open(h.dirs.Ledger(), ledger.Options{NoSync: h.dirs.Data() == "", LockTimeout: lockWait}); err != nil {
+		return err
+	}
+	if torn := h.ledger.SetAside(); torn != "" {
+		h.logger.Warn("the ledger of processes was damaged and is set aside; a new one is made from the running processes", "damaged", torn)
+	}
+	h.launcher = &restoringLauncher{Launcher: plugin.NewLauncher(h.launcherConfig()), dirs: h.dirs, logger: h.logger}
+	if h.set.host.ClusterListen != "" { // without a lease, surviving workers must not continue calls of sessions
+		if err := h.launcher.SetLease(node.LeaseEnded); err != nil {
+			return err
+		}
+	}
+	if err := h.launcher.Recover(ctx); err != nil {
+		return err
+	}
+	if err := h.openRegistry(ctx); err != nil {
+		return err
+	}
+	if err := h.openHTTPAuthority(); err != nil {
+		return err
+	}
+	h.keepMemoryOfLostLog()
+	h.openMemory()
+	h.openTokens()
+	if err := h.openDeploys(ctx); err != nil {
+		return err
+	}
+	if h.engine, err = h.newEngine(); err != nil {
+		return err
+	}
+	h.activity.Bind(h.engine)
+	h.openResults()
+	if h.inherited != nil {
+		h.engine.Handover().TakeDeparted(h.inherited.TakeSessions())
+	}
+	h.attachPort()
+	h.openLeftJobs()
+	h.takeLastCalls(ctx)
+	h.caller = h.newCaller()
+	if h.node != nil {
+		if err := h.node.Bind(ctx, h.engine); err != nil {
+			return err
+		}
+	}
+	if err := h.openWatchers(); err != nil {
+		return err
+	}
+	return h.listen()
+}
+
+// openRegistry opens the registry of sessions. A private host keeps its registry in
+// memory.
+func (h *Host) openRegistry(ctx context.Context) (err error) {
+	if h.set.host.ClusterListen != "" {
+		return h.openNode(ctx)
+	}
+	if h.dirs.Data() == "" {
+		h.memory.local = registry.NewLocal(h.set.host.MaxSessions)
+		return nil
+	}
+	h.registry, err = cluster.Open(ctx, cluster.Config{
+		Dir: h.dirs.Registry(), Node: h.set.host.Node, MaxSessions: h.set.host.MaxSessions, Logger: h.logger,
+		OnOverrides: h.onOverrides,
+	})
+	return err
+}
+
+// registryDone is closed when the registry can't go on; nil for a registry in memory.
+func (h *Host) registryDone() <-chan struct{} {
+	if h.registry == nil {
+		return nil
+	}
+	return h.registry.Done()
+}
+
+// lostPort gets the error that has ended the cluster's port; nil for a host by itself.
+func (h *Host) lostPort() <-chan error {
+	if h.node == nil {
+		return nil
+	}
+	return h.node.LostPort()
+}
+
+// abandon closes what a failed start has opened. Workers that it found stay for the
+// next start. If the start was an upgrade and was cancelled, the workers end: an operator who stops
+// the new process wants the host to stop.
+func (h *Host) abandon(ctx context.Context) error {
+	errs := []error{h.watch(ended(ctx)), h.web.Close()}
+	h.http.port.Close()
+	if h.launcher != nil {
+		if h.inherited == nil || ctx.Err() == nil {
+			errs = append(errs, h.launcher.Leave(h.set.host.OrphanGrace))
+		}
+		errs = append(errs, h.launcher.Run(ended(ctx)))
+	}
+	return errors.Join(append(errs, h.closeFiles())...)
+}
+
+// closeFiles closes the registry, the node's port, the ledger and the folders.
+func (h *Host) closeFiles() error {
+	var errs []error
+	if h.registry != nil {
+		errs = append(errs, h.registry.Close())
+	}
+	if h.node != nil {
+		h.node.Stop()
+	}
+	if h.ledger != nil {
+		errs = append(errs, h.ledger.Close())
+	}
+	if h.Heir() != 0 {
+		return errors.Join(append(errs, h.dirs.CloseLocks())...)
+	}
+	return errors.Join(append(errs, h.shared.Remove(), h.dirs.Close())...)
+}
+
+// ended returns a context that is done.
+func ended(ctx context.Context) context.Context {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	cancel()
+	return ctx
+}
+
+func (h *Host) launcherConfig() plugin.Config {
+	k := h.set.host
+	grace := k.OrphanGrace
+	if h.dirs.Data() == "" {
+		grace = 0 // no later host can reattach them
+	}
+	return plugin.Config{
+		Dir: h.dirs.Run(), LogDir: h.dirs.Logs(), Host: k.Node, Instance: h.dirs.Instance(), Ledger: h.ledger,
+		OrphanGrace: grace, StopAfter: k.StopAfter, ProbeTimeout: k.ProbeTimeout,
+		Isolated: k.Isolation == "pidns", NoCgroups: k.Cgroups == "off", Secret: k.JoinToken, Logger: h.logger, Output: h.cfg.Output,
+		Observer: h.telemetry, Debugger: h.cfg.Debugger, CrashDir: h.dirs.InData(crashes.Folder),
+		ResumeCalls: h.resumeWait() > 0, ResultTTL: k.ResultTTL, LossFile: h.dirs.InData("last-loss"),
+		StoreSocket: filepath.Join(h.dirs.Run(), memorySocket), Closed: new(append(h.dirs.RunBases(), ownPaths(h.set.loaded, h.dirs.Data())...)),
+	}
+}
+
+// resumeWait is how long calls wait for the next host; zero: they end with this one.
+func (h *Host) resumeWait() time.Duration {
+	if h.record.DataDir == "" || !h.set.host.ResumeCalls || runtime.GOOS != "linux" {
+		return 0
+	}
+	return h.set.host.OrphanGrace
+}

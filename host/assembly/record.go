@@ -1,0 +1,40 @@
+package assembly
+
+import (
+	"github.com/snakepit-go/snakepit/host/discover"
+	"github.com/snakepit-go/snakepit/host/internal/datadir"
+	"github.com/snakepit-go/snakepit/plugin/proc"
+)
+
+// Record describes a live host. It's written to the data directory's host.json.
+type Record = discover.Record
+
+// identify adds the process's start time, boot and PID namespace to a record.
+func identify(r *Record) {
+	id, err := proc.Identify(r.PID)
+	if err != nil {
+		return // The record then has only a pid, and no command signals a process by that alone.
+	}
+	r.Start, r.Boot, r.PIDNamespace = id.Start, proc.BootID(), proc.PIDNamespace()
+}
+
+// InUse reports whether a live host has a data directory. A host that starts there at the same
+// moment waits for the answer.
+func InUse(dataDir string) (bool, error) { return datadir.InUse(dataDir) }
+
+// ReadRecord reads a data directory's host.json. The file exists while a host has the
+// directory, and remains when a host was killed: dial the socket to tell the
+// difference.
+func ReadRecord(dataDir string) (Record, error) { return discover.ReadRecord(dataDir) }
+
+// InstanceDir is the data directory of an instance: DIR/instances/NAME, or dir itself
+// if instance is empty. Errors: invalid_config for a name that isn't allowed, and for
+// an instance of no data directory.
+func InstanceDir(dir, instance string) (string, error) { return discover.InstanceDir(dir, instance) }
+
+// Instances lists the instances of a data directory.
+func Instances(dir string) []string { return discover.Instances(dir) }
+
+// LogDir is the folder of a data directory with the workers' logs: WORKER.log, and
+// WORKER.log.1 for the one before.
+func LogDir(dataDir string) string { return datadir.LogDir(dataDir) }

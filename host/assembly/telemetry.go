@@ -1,0 +1,84 @@
+package assembly
+
+import (
+	"context"
+	"iter"
+	"os"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/events"
+	"github.com/snakepit-go/snakepit/host/internal/datadir"
+	"github.com/snakepit-go/snakepit/host/telemetry"
+	"github.com/snakepit-go/snakepit/internal/otelenv"
+	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Events is embed.Host.Events, which has its description.
+func (h *Host) Events(ctx context.Context) iter.Seq2[events.Event, error] {
+	return func(yield func(events.Event, error) bool) {
+		for e := range h.telemetry.History().Read(ctx, h.done) {
+			if !yield(e, nil) {
+				return
+			}
+		}
+		err := h.refuseEnded()
+		if err == nil {
+			err = errdefs.Ended(ctx, "while events were read")
+		}
+		yield(events.Event{}, err)
+	}
+}
+
+// Metrics returns the metrics of the host and its adapters, for a program's own Prometheus registry.
+func (h *Host) Metrics() prometheus.Collector { return h.telemetry }
+
+// applyLogPolicy gives the log the categories and secrets of s. It also hides the secrets in force, and
+// those with which the host was started, because workers with them may still run.
+func (h *Host) applyLogPolicy(s settings) {
+	h.logPolicy.Set(s.host.LogCategories, slices.Concat(s.loaded.Secrets(os.Environ()), h.applied.Load().loaded.Secrets(nil), h.set.loaded.Secrets(nil)))
+}
+
+// openTelemetry makes the hub.
+func (h *Host) openTelemetry(ctx context.Context) {
+	k := h.set.host
+	h.telemetry = telemetry.NewHub(telemetry.Config{
+		Version: h.record.Version, Pools: namesOf(h.set.pools), Snapshot: func() telemetry.Snapshot { return h.snapshot(context.WithoutCancel(ctx)) },
+		OTLP:    telemetry.OTLP{Endpoint: k.OTLPEndpoint, GRPC: k.OTLPProtocol == "grpc", Interval: k.OTLPInterval, TraceRatio: k.TraceRatio},
+		Export:  new(otelenv.Resolve(h.set.loaded, os.Getenv)),
+		Allowed: k.AdapterTelemetry, MaxSeries: k.AdapterSeries, Logger: h.logger.Named("telemetry"), Policy: h.logPolicy,
+	})
+}
+
+func (h *Host) snapshot(ctx context.Context) telemetry.Snapshot {
+	s := telemetry.Snapshot{
+		Status: h.engine.Status(), Workers: h.engine.Workers(""), Tools: h.engine.ToolCalls(),
+		CPUSeconds: map[driver.WorkerID]float64{}, Healthy: map[string]bool{},
+		MaxSessions: h.set.host.MaxSessions, Shims: h.launcher.Shims(), BackupFailed: h.hasBackupFailed(),
+		Memory: h.engine.MemoryStats(), MemoryStore: h.memoryUsage(),
+	}
+	count, store := h.engine.SessionFullness(ctx)
+	s.SessionsUsed, s.StoreUsed = count.Ratio, store.Ratio
+	for _, w := range s.Workers {
+		s.CPUSeconds[w.ID] = proc.CPUSeconds(proc.ID{PID: w.Process.PID, Start: w.Process.StartTime})
+	}
+	pools := h.poolNames()
+	for i, err := range h.checkPools(ctx, pools) {
+		s.Healthy[pools[i]] = err == nil
+	}
+	if h.registry != nil {
+		o := h.registry.Overview()
+		s.Disk, s.DiskFailing = datadir.DiskOf(h.dirs.Data()), h.registry.DiskTrouble() != nil
+		s.Disk.Write = max(o.DiskHangs, o.DiskWrite)
+	}
+	if summary, ended, isOpen := h.jobs.Census(); isOpen {
+		s.StoredJobs, s.EndedJobs = &summary, ended
+	}
+	if h.node != nil {
+		s.Cluster = new(h.node.ClusterView().View())
+	}
+	return s
+}

@@ -1,0 +1,69 @@
+package assembly
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/snakepit-go/snakepit/host/internal/datadir"
+	"github.com/snakepit-go/snakepit/host/members"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// Warnings is embed.Host.Warnings, which has its description.
+func (h *Host) Warnings() []string { return h.warnings(true) }
+
+// warnings has the texts that only operators may read if isWhole is true.
+func (h *Host) warnings(isWhole bool) []string {
+	all := slices.Concat(h.diskWarnings(), h.tokenWarnings(), h.engine.SessionWarnings(context.Background()), h.memoryWarnings(), h.jobs.Warnings())
+	if notice := h.stopNotice(); notice != "" {
+		all = append(all, notice)
+	}
+	if err := h.backups.Err(); err != nil {
+		all = append(all, "the latest backup for backup_dir wasn't written: "+err.Error())
+	}
+	if warning := h.memory.backupWarning.Load(); warning != nil {
+		all = append(all, *warning)
+	}
+	if warning := h.bucketWarning(); warning != "" {
+		all = append(all, warning)
+	}
+	for _, p := range h.Status().Pools {
+		if time.Now().Before(p.Breaker.RetryAt) {
+			all = append(all, "the circuit breaker of pool "+p.Name+" is open: `snakepit pools --events` says why")
+		}
+		if p.NotForked != "" {
+			all = append(all, fmt.Sprintf("pool %s has workers that aren't forked: %s", p.Name, p.NotForked))
+		}
+		if p.OutdatedSDK != "" {
+			all = append(all, "pool "+p.Name+": "+p.OutdatedSDK)
+		}
+	}
+	all = append(all, h.deploys.Warnings(isWhole)...)
+	return append(all, h.builds.notices()...)
+}
+
+// clusterReports has those warnings of this host that `cluster status` shows too.
+func (h *Host) clusterReports() []members.Warning {
+	all := []members.Warning{
+		{Kind: "backup", Text: h.bucketWarning(), Hint: "calls go on, and the nodes keep trying; `snakepit manual backup` has the causes"},
+		{Kind: "memory_stranded", Text: h.strandedWarning(), Hint: "roll back, or deploy code that converts the memory in on_memory_migrate"},
+	}
+	return slices.DeleteFunc(all, func(w members.Warning) bool { return w.Text == "" })
+}
+
+func (h *Host) diskWarnings() []string {
+	if h.dirs.Data() == "" {
+		return nil
+	}
+	if h.registry != nil {
+		if err := h.registry.DiskTrouble(); err != nil {
+			return []string{"no new sessions and no changes of state: " + errdefs.Of(err).Message + "; make room on the disk of the data directory"}
+		}
+	}
+	if d := datadir.DiskOf(h.dirs.Data()); d.Size > 0 && d.Free < members.LowDisk {
+		return []string{fmt.Sprintf("the disk of the data directory has %d MiB left: new sessions are refused when it's full", d.Free>>20)}
+	}
+	return nil
+}

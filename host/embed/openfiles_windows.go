@@ -1,4 +1,0 @@
-package embed
-
-// maxOpenFiles returns zero: there's no such limit.
-func maxOpenFiles() int { return 0 }

@@ -1,9 +1,0 @@
-package embed
-
-import "github.com/snakepit-go/snakepit/host/web"
-
-// Routes are all that the HTTP listener has.
-func (h *Host) Routes() []web.Route {
-	routes, _ := h.httpRoutes()
-	return append(routes, h.web.Routes()...)
-}
