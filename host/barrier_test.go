@@ -9,7 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -31,7 +31,7 @@ func TestSeatOfATaintedWorkerStaysEmptyForItsTime(t *testing.T) {
 			if taints {
 				want = 1
 			}
-			r.wantEvents(pool.EventWorkerTainted, want)
+			r.wantEvents(poolstatus.EventWorkerTainted, want)
 		})
 	}
 }
@@ -124,7 +124,7 @@ func TestTaintedWorkerGetsNoCallThatWaits(t *testing.T) {
 		if got := <-next; got == first.Worker() {
 			r.Error("the tainted worker was given the call that waited")
 		}
-		r.wantEvents(pool.EventWorkerTainted, 1)
+		r.wantEvents(poolstatus.EventWorkerTainted, 1)
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/breaker"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -29,7 +29,7 @@ func (r *rig) crash(n int) {
 	}
 }
 
-func (r *rig) wantBreaker(want breaker.State) {
+func (r *rig) wantBreaker(want poolstatus.BreakerState) {
 	r.Helper()
 	if got := r.settled().Breaker.State; got != want {
 		r.Errorf("the breaker is %s, want %s", got, want)
@@ -46,10 +46,10 @@ func TestCrashesInARowOpenTheBreaker(t *testing.T) {
 			r.Errorf("refused after %s, to be tried again in %s", took, e.RetryAfter)
 		}
 		r.wantRan(e, false)
-		if s := r.settled(); s.Breaker.State != breaker.Open || s.Breaker.Failures != 3 || !s.Breaker.RetryAt.Equal(begun.Add(10*time.Second)) || s.Errors[errdefs.CircuitOpen] != 1 {
+		if s := r.settled(); s.Breaker.State != poolstatus.BreakerOpen || s.Breaker.Failures != 3 || !s.Breaker.RetryAt.Equal(begun.Add(10*time.Second)) || s.Errors[errdefs.CircuitOpen] != 1 {
 			r.Errorf("status %+v", s)
 		}
-		r.wantEvents(pool.EventBreakerOpened, 1)
+		r.wantEvents(poolstatus.EventBreakerOpened, 1)
 	})
 }
 
@@ -62,7 +62,7 @@ func TestSuccessesResetTheBreaker(t *testing.T) {
 		r.crash(2)
 		r.fails(driver.Request{Tool: "fail"}, errdefs.PythonException) // the worker lives, whatever its tool says
 		r.crash(2)
-		r.wantBreaker(breaker.Closed)
+		r.wantBreaker(poolstatus.BreakerClosed)
 	})
 }
 
@@ -71,7 +71,7 @@ func TestToolErrorsDoNotOpenTheBreaker(t *testing.T) {
 		for range 20 {
 			r.fails(driver.Request{Tool: "fail"}, errdefs.PythonException)
 		}
-		r.wantBreaker(breaker.Closed)
+		r.wantBreaker(poolstatus.BreakerClosed)
 	})
 }
 
@@ -82,7 +82,7 @@ func TestCancelledCallsResetNothing(t *testing.T) {
 		c.Close()
 		synctest.Wait()
 		r.crash(1)
-		r.wantBreaker(breaker.Open)
+		r.wantBreaker(poolstatus.BreakerOpen)
 	})
 }
 
@@ -91,7 +91,7 @@ func TestOneProbeClosesTheBreaker(t *testing.T) {
 		r.crash(3)
 		time.Sleep(10 * time.Second)
 		probe := r.start(r.Context(), driver.Request{Tool: "work"})
-		r.wantBreaker(breaker.HalfOpen)
+		r.wantBreaker(poolstatus.BreakerHalfOpen)
 		if e := r.fails(driver.Request{Tool: "echo"}, errdefs.CircuitOpen); e.RetryAfter > time.Second {
 			r.Errorf("while a probe runs: try again in %s", e.RetryAfter)
 		}
@@ -99,9 +99,9 @@ func TestOneProbeClosesTheBreaker(t *testing.T) {
 			r.Fatal(err)
 		}
 		r.must(driver.Request{Tool: "echo"})
-		r.wantBreaker(breaker.Closed)
-		r.wantEvents(pool.EventBreakerHalf, 1)
-		r.wantEvents(pool.EventBreakerClosed, 1)
+		r.wantBreaker(poolstatus.BreakerClosed)
+		r.wantEvents(poolstatus.EventBreakerHalf, 1)
+		r.wantEvents(poolstatus.EventBreakerClosed, 1)
 	})
 }
 
@@ -113,7 +113,7 @@ func TestProbeThatCrashesOpensTheBreakerAgain(t *testing.T) {
 		r.fails(driver.Request{Tool: "echo"}, errdefs.CircuitOpen)
 		time.Sleep(10 * time.Second)
 		r.must(driver.Request{Tool: "echo"})
-		r.wantEvents(pool.EventBreakerOpened, 2)
+		r.wantEvents(poolstatus.EventBreakerOpened, 2)
 	})
 }
 
@@ -131,9 +131,9 @@ func TestProbeThatTellsNothingMakesRoomForAnother(t *testing.T) {
 			synctest.Wait()
 			r.fails(driver.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionNotFound)
 		}
-		r.wantBreaker(breaker.HalfOpen)
+		r.wantBreaker(poolstatus.BreakerHalfOpen)
 		r.must(driver.Request{Tool: "echo"})
-		r.wantBreaker(breaker.Closed)
+		r.wantBreaker(poolstatus.BreakerClosed)
 	})
 }
 
@@ -148,11 +148,11 @@ func TestSlowProbeDoesNotHoldThePoolForLongerThanReset(t *testing.T) {
 		r.fails(driver.Request{Tool: "echo"}, errdefs.CircuitOpen)
 		time.Sleep(3 * time.Second)
 		r.must(driver.Request{Tool: "echo"})
-		r.wantBreaker(breaker.Closed)
+		r.wantBreaker(poolstatus.BreakerClosed)
 		if err := <-slow; err != nil {
 			r.Error(err)
 		}
-		r.wantBreaker(breaker.Closed)
+		r.wantBreaker(poolstatus.BreakerClosed)
 	})
 }
 
@@ -186,7 +186,7 @@ func TestManyWorkersKilledAtOnceAreOneFailure(t *testing.T) {
 		for _, c := range calls {
 			r.wantReason(<-c, errdefs.WorkerCrashed)
 		}
-		if s := r.settled(); s.Breaker.State != breaker.Closed || s.Breaker.Failures != 1 {
+		if s := r.settled(); s.Breaker.State != poolstatus.BreakerClosed || s.Breaker.Failures != 1 {
 			r.Errorf("after the shim's end: %+v", s.Breaker)
 		}
 	})
@@ -199,7 +199,7 @@ func TestKillingIdleWorkersOpensNoBreaker(t *testing.T) {
 			r.launcher.Live()[0].CrashBy("SIGKILL")
 			time.Sleep(time.Second)
 		}
-		r.wantBreaker(breaker.Closed)
+		r.wantBreaker(poolstatus.BreakerClosed)
 	})
 }
 
@@ -224,7 +224,7 @@ func TestFailedStartsOpenTheBreakerUntilOneSucceeds(t *testing.T) {
 		broken.Store(false)
 		time.Sleep(15 * time.Second) // a seat that can't start stays empty for up to 10 s
 		r.must(driver.Request{Tool: "echo"})
-		r.wantBreaker(breaker.Closed)
+		r.wantBreaker(poolstatus.BreakerClosed)
 	})
 }
 
@@ -241,7 +241,7 @@ func TestSeatThatCannotStartDoesNotStopThoseThatServe(t *testing.T) {
 	inBubble(t, change, func(r *rig) {
 		r.must(driver.Request{Tool: "echo"})
 		time.Sleep(time.Minute)
-		r.wantBreaker(breaker.Closed)
+		r.wantBreaker(poolstatus.BreakerClosed)
 		r.must(driver.Request{Tool: "echo"})
 	})
 }

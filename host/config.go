@@ -19,6 +19,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/defaults"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
@@ -39,26 +40,26 @@ type Config struct {
 	// earlier host. Adopt blocks until it's known whether there are any. nil: there's no
 	// other host to adopt from.
 	Adopt           func(ctx context.Context, from driver.Owner) []driver.Survivor
-	Machine         driver.MachineID // where the host runs, for its records of processes
-	Launcher        driver.Launcher  // starts the workers of every pool
-	Logger          hclog.Logger     // nil: silent; logging.FromSlog makes one of a *slog.Logger
-	Events          func(pool.Event) // called for each event of pools and workers; it mustn't block; may be nil
-	Tracer          *tracing.Tracer  // records sampled calls; nil: trace context is only passed on
-	CallTimeout     time.Duration    // deadline of calls whose context has none; zero: 30 s
-	StreamTimeout   time.Duration    // the same for calls whose caller takes chunks; zero: CallTimeout
-	ShutdownTimeout time.Duration    // how long Run lets running calls finish; zero: 10 s; negative: no time
-	LeaveWait       time.Duration    // the same when the workers outlive the host (Handover.Leave); zero: 30 s
-	SessionTTL      time.Duration    // how long an unused session lives; zero: 1 h, and for ever with data; negative: for ever
-	MaxSessions     int              // open at once; zero: 100,000
-	SaveTimeout     time.Duration    // how long a worker may take to save a session before its move; zero: 5 s
-	SaveWait        time.Duration    // how long the save hooks and last checkpoints of a stop may take beyond ShutdownTimeout
-	MaxSaved        int              // bytes that a worker may save of one session; zero: 1 MiB; negative: none
-	QuorumWait      time.Duration    // how long a session's call waits on a node without a lease before it fails with no_quorum; zero: 2 s
-	LaunchLimit     int              // workers that start at once; zero: one for each CPU, at least 2
-	HostToolLimit   int              // host tools that run at once for workers; zero: 256
-	ResumeWait      time.Duration    // how long resumable calls wait for the next host; zero: calls end with their host
-	ResultTTL       time.Duration    // how long the result of a named call is kept; zero: 10 min
-	ResultMemory    int64            // bytes of such results; zero: 64 MiB
+	Machine         driver.MachineID       // where the host runs, for its records of processes
+	Launcher        driver.Launcher        // starts the workers of every pool
+	Logger          hclog.Logger           // nil: silent; logging.FromSlog makes one of a *slog.Logger
+	Events          func(poolstatus.Event) // called for each event of pools and workers; it mustn't block; may be nil
+	Tracer          *tracing.Tracer        // records sampled calls; nil: trace context is only passed on
+	CallTimeout     time.Duration          // deadline of calls whose context has none; zero: 30 s
+	StreamTimeout   time.Duration          // the same for calls whose caller takes chunks; zero: CallTimeout
+	ShutdownTimeout time.Duration          // how long Run lets running calls finish; zero: 10 s; negative: no time
+	LeaveWait       time.Duration          // the same when the workers outlive the host (Handover.Leave); zero: 30 s
+	SessionTTL      time.Duration          // how long an unused session lives; zero: 1 h, and for ever with data; negative: for ever
+	MaxSessions     int                    // open at once; zero: 100,000
+	SaveTimeout     time.Duration          // how long a worker may take to save a session before its move; zero: 5 s
+	SaveWait        time.Duration          // how long the save hooks and last checkpoints of a stop may take beyond ShutdownTimeout
+	MaxSaved        int                    // bytes that a worker may save of one session; zero: 1 MiB; negative: none
+	QuorumWait      time.Duration          // how long a session's call waits on a node without a lease before it fails with no_quorum; zero: 2 s
+	LaunchLimit     int                    // workers that start at once; zero: one for each CPU, at least 2
+	HostToolLimit   int                    // host tools that run at once for workers; zero: 256
+	ResumeWait      time.Duration          // how long resumable calls wait for the next host; zero: calls end with their host
+	ResultTTL       time.Duration          // how long the result of a named call is kept; zero: 10 min
+	ResultMemory    int64                  // bytes of such results; zero: 64 MiB
 	// SessionSharePerToken is the part of MaxSessions, and of the store of checkpoints, that one Request.Caller may use; zero: half.
 	SessionSharePerToken float64
 	// MoveWithoutSave lets a reload or a move by hand go on without what a save hook gives, if the hook fails.

@@ -10,6 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
@@ -73,7 +74,7 @@ func (o *Handover) whenSettled() func() bool {
 			return false
 		}
 		since = time.Now()
-		return !slices.ContainsFunc(o.host.sessions.EndingWorkers(), func(w pool.WorkerStatus) bool { return w.Busy > 0 })
+		return !slices.ContainsFunc(o.host.sessions.EndingWorkers(), func(w poolstatus.Worker) bool { return w.Busy > 0 })
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -66,7 +66,7 @@ func TestEvictedCallIsRerunWhenItIsIdempotent(t *testing.T) {
 		if err := <-other; err != nil {
 			r.Error(err)
 		}
-		r.wantEvents(pool.EventCallRetried, 1)
+		r.wantEvents(poolstatus.EventCallRetried, 1)
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -253,7 +254,7 @@ func TestFullQueueIsToldOnceASecond(t *testing.T) {
 		}
 		told := 0
 		for _, e := range r.settled().Events {
-			if e.Kind == pool.EventQueueFull {
+			if e.Kind == poolstatus.EventQueueFull {
 				told++
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -209,7 +210,7 @@ func (r *rig) wantRan(e *seen, want bool) {
 }
 
 // settled waits until nothing moves and returns the first pool's status.
-func (r *rig) settled() pool.Status {
+func (r *rig) settled() poolstatus.Pool {
 	synctest.Wait()
 	return r.Status().Pools[0]
 }

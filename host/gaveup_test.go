@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
-	"github.com/snakepit-go/snakepit/host/breaker"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -55,6 +55,6 @@ func TestKillsForAToolsOwnTimeoutOpenTheBreaker(t *testing.T) {
 			r.wantReason(<-r.start(ctx, driver.Request{Tool: "limited"}), errdefs.Deadline)
 		}
 		time.Sleep(time.Second)
-		r.wantBreaker(breaker.Open)
+		r.wantBreaker(poolstatus.BreakerOpen)
 	})
 }

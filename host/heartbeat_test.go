@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -51,13 +52,13 @@ func TestIdleWorkerThatLeavesProbesUnansweredIsReplaced(t *testing.T) {
 		time.Sleep(time.Minute)
 		d.silent.Store(true)
 		time.Sleep(31 * time.Second) // three times 10 s, and at least two intervals
-		r.wantEvents(pool.EventWorkerHung, 0)
+		r.wantEvents(poolstatus.EventWorkerHung, 0)
 		time.Sleep(10 * time.Second)
-		r.wantEvents(pool.EventWorkerHung, 1)
+		r.wantEvents(poolstatus.EventWorkerHung, 1)
 		r.wantReason(r.launcher.Workers()[0].Err(), errdefs.WorkerHung)
 		r.must(driver.Request{Tool: "echo"})
 		time.Sleep(time.Hour)
-		r.wantEvents(pool.EventWorkerHung, 1)
+		r.wantEvents(poolstatus.EventWorkerHung, 1)
 	})
 }
 
@@ -71,7 +72,7 @@ func TestOneAnswerMakesUpForMissedProbes(t *testing.T) {
 			d.silent.Store(false)
 			time.Sleep(4 * time.Second)
 		}
-		r.wantEvents(pool.EventWorkerHung, 0)
+		r.wantEvents(poolstatus.EventWorkerHung, 0)
 	})
 }
 
@@ -81,9 +82,9 @@ func TestFailedProbeIsNoDeath(t *testing.T) {
 		r.must(driver.Request{Tool: "echo"})
 		d.silent.Store(true)
 		time.Sleep(4 * time.Second)
-		r.wantEvents(pool.EventWorkerHung, 0)
+		r.wantEvents(poolstatus.EventWorkerHung, 0)
 		time.Sleep(2 * time.Second)
-		r.wantEvents(pool.EventWorkerHung, 1)
+		r.wantEvents(poolstatus.EventWorkerHung, 1)
 	})
 }
 
@@ -101,7 +102,7 @@ func TestBusyWorkerMayLeaveProbesUnanswered(t *testing.T) {
 		r.must(driver.Request{Tool: "gil"})
 		time.Sleep(time.Minute)
 		r.must(driver.Request{Tool: "gil"})
-		r.wantEvents(pool.EventWorkerHung, 0)
+		r.wantEvents(poolstatus.EventWorkerHung, 0)
 	})
 }
 
@@ -114,7 +115,7 @@ func TestBusyWorkerThatIsSilentForTooLongHangs(t *testing.T) {
 		if took < 15*time.Second || took > 17*time.Second {
 			r.Errorf("found after %s, want 15 s and at most an interval", took)
 		}
-		r.wantEvents(pool.EventWorkerHung, 1)
+		r.wantEvents(poolstatus.EventWorkerHung, 1)
 	})
 }
 
@@ -128,7 +129,7 @@ func TestStoppedProcessOwesNoAnswer(t *testing.T) {
 		time.Sleep(time.Hour)
 		d.paused.Store(false)
 		time.Sleep(4 * time.Second) // what was missed before the pause isn't counted
-		r.wantEvents(pool.EventWorkerHung, 0)
+		r.wantEvents(poolstatus.EventWorkerHung, 0)
 		d.silent.Store(false)
 	})
 }
@@ -141,9 +142,9 @@ func TestNobodyProbesAWorkerThatIsGone(t *testing.T) {
 		time.Sleep(25 * time.Second) // two probes are missed, the third is under way
 		r.launcher.Live()[0].Crash()
 		time.Sleep(time.Hour)
-		r.wantEvents(pool.EventWorkerHung, 0)
-		r.wantEvents(pool.EventWorkerKilled, 0)
-		r.wantEvents(pool.EventWorkerDied, 1)
+		r.wantEvents(poolstatus.EventWorkerHung, 0)
+		r.wantEvents(poolstatus.EventWorkerKilled, 0)
+		r.wantEvents(poolstatus.EventWorkerDied, 1)
 	})
 }
 
@@ -156,7 +157,7 @@ func TestCallThatComesAtTheLastMomentSavesTheWorker(t *testing.T) {
 			time.Sleep(3 * time.Second)
 			r.must(driver.Request{Tool: "echo"}) // it has answered
 		}
-		r.wantEvents(pool.EventWorkerHung, 0)
+		r.wantEvents(poolstatus.EventWorkerHung, 0)
 	})
 }
 

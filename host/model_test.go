@@ -15,7 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -156,7 +156,7 @@ func (m *model) enter(call *modelCall, on driver.WorkerID) {
 // serves reports whether a worker is in service. One that a stuck call is about to end isn't,
 // though its process lives.
 func (m *model) serves(id driver.WorkerID) bool {
-	return slices.ContainsFunc(m.rig.Workers(""), func(w pool.WorkerStatus) bool { return w.ID == id && w.State == pool.WorkerReady })
+	return slices.ContainsFunc(m.rig.Workers(""), func(w poolstatus.Worker) bool { return w.ID == id && w.State == poolstatus.WorkerReady })
 }
 
 func (c *modelCall) strict() bool { return c.req.Affinity.Validate() == nil && c.req.Affinity != "" }
@@ -291,7 +291,7 @@ func (m *model) checkStatus(rt *rapid.T) {
 	}
 	busy := 0
 	for _, w := range m.rig.Workers("") {
-		if w.State == pool.WorkerReady {
+		if w.State == poolstatus.WorkerReady {
 			busy += w.Busy
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -156,7 +157,7 @@ func TestDeadWorkerIsReplacedAfterBackoff(t *testing.T) {
 	inBubble(t, one, func(r *rig) {
 		r.fails(driver.Request{Tool: "crash"}, errdefs.WorkerCrashed)
 		synctest.Wait()
-		if w := r.Workers("ml")[0]; w.State != pool.WorkerDead {
+		if w := r.Workers("ml")[0]; w.State != poolstatus.WorkerDead {
 			r.Errorf("the seat's worker is %s, want dead", w.State)
 		}
 		took := timed(func() { r.must(driver.Request{Tool: "echo"}) })
@@ -425,7 +426,7 @@ func TestWorkersTellTheirState(t *testing.T) {
 		synctest.Wait()
 		busy, calls, sessions := 0, uint64(0), 0
 		for _, w := range r.Workers("") {
-			if w.State != pool.WorkerReady || w.Slots != 1 || w.Process.PID == 0 || w.Node != "n1" || w.Pool != "ml" || w.StartedAt.IsZero() {
+			if w.State != poolstatus.WorkerReady || w.Slots != 1 || w.Process.PID == 0 || w.Node != "n1" || w.Pool != "ml" || w.StartedAt.IsZero() {
 				r.Errorf("worker %+v", w)
 			}
 			busy, calls, sessions = busy+w.Busy, calls+w.Calls, sessions+w.Sessions
@@ -557,7 +558,7 @@ func TestRunNamesAWorkerThatCannotBeStopped(t *testing.T) {
 		if err := r.stop(); err == nil || !strings.Contains(err.Error(), string(w.Spec.Worker)) {
 			r.Errorf("Run: %v", err)
 		}
-		if state := r.Workers("")[0].State; state != pool.WorkerStopping {
+		if state := r.Workers("")[0].State; state != poolstatus.WorkerStopping {
 			r.Errorf("the worker is listed as %s", state)
 		}
 	})

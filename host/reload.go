@@ -4,13 +4,14 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // ReloadOptions are the options of [Host.Reload].
 type ReloadOptions struct {
 	// Progress is called for each step, by the goroutine that called Reload. It may be nil.
-	Progress func(pool.ReloadProgress)
+	Progress func(poolstatus.ReloadProgress)
 }
 
 // Reload replaces every worker of a pool, or of all pools with an empty name, by a new one,
@@ -39,14 +40,14 @@ func (h *Host) Reload(ctx context.Context, pool string, opts ReloadOptions) erro
 }
 
 // reloadPool reloads one pool. If sessions lose calls by that, its last step is told again, with the warning.
-func (h *Host) reloadPool(ctx context.Context, p *pool.Pool, tell func(pool.ReloadProgress)) error {
+func (h *Host) reloadPool(ctx context.Context, p *pool.Pool, tell func(poolstatus.ReloadProgress)) error {
 	if tell == nil {
-		tell = func(pool.ReloadProgress) {}
+		tell = func(poolstatus.ReloadProgress) {}
 	}
-	last := pool.ReloadProgress{Pool: p.Name()}
+	last := poolstatus.ReloadProgress{Pool: p.Name()}
 	replacement := h.sessions.Memory.BeginReplacement(p)
 	h.sessions.RetryStaying(ctx, p)
-	err := p.Reload(ctx, h.life.Stopped(), func(step pool.ReloadProgress) {
+	err := p.Reload(ctx, h.life.Stopped(), func(step poolstatus.ReloadProgress) {
 		last = step
 		tell(step)
 	})

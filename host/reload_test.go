@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -26,10 +27,10 @@ func TestReloadReplacesEveryWorkerAndFailsNoCall(t *testing.T) {
 		r.ready()
 		before := r.launcher.Workers()
 		stop := r.storm(12, "work")
-		var steps []pool.ReloadProgress
+		var steps []poolstatus.ReloadProgress
 		over := make(chan error, 1)
 		go func() {
-			over <- r.Reload(r.Context(), "ml", host.ReloadOptions{Progress: func(p pool.ReloadProgress) { steps = append(steps, p) }})
+			over <- r.Reload(r.Context(), "ml", host.ReloadOptions{Progress: func(p poolstatus.ReloadProgress) { steps = append(steps, p) }})
 		}()
 		least := r.leastReady(30 * time.Second)
 		if err := <-over; err != nil {
@@ -53,7 +54,7 @@ func TestReloadReplacesEveryWorkerAndFailsNoCall(t *testing.T) {
 		if last := steps[len(steps)-1]; len(steps) != 9 || last.Replaced != 8 || last.Total != 8 || last.Worker == "" {
 			r.Errorf("progress %+v", steps)
 		}
-		if !r.hasEvent(pool.EventPoolReloaded) {
+		if !r.hasEvent(poolstatus.EventPoolReloaded) {
 			r.Error("no event tells of it")
 		}
 	})
@@ -97,7 +98,7 @@ func TestReloadThatCannotStartKeepsTheOldWorkers(t *testing.T) {
 			r.Errorf("%d launches: it went on trying", n)
 		}
 		r.must(driver.Request{Tool: "echo"})
-		if s := r.settled(); !r.hasEvent(pool.EventReloadFailed) || s.LastStartError == "" || s.Size != 8 {
+		if s := r.settled(); !r.hasEvent(poolstatus.EventReloadFailed) || s.LastStartError == "" || s.Size != 8 {
 			r.Errorf("status %+v", s)
 		}
 		broken.Store(false)
@@ -167,11 +168,11 @@ func TestWorkerThatDiesWhileItDrainsLosesNothingButItsCall(t *testing.T) {
 		over := make(chan error, 1)
 		go func() { over <- r.Reload(r.Context(), "ml", host.ReloadOptions{}) }()
 		synctest.Wait()
-		states := map[pool.WorkerState]int{}
+		states := map[poolstatus.WorkerState]int{}
 		for _, w := range r.Workers("") {
 			states[w.State]++
 		}
-		if states[pool.WorkerDraining] != 1 || states[pool.WorkerReady] != 1 {
+		if states[poolstatus.WorkerDraining] != 1 || states[poolstatus.WorkerReady] != 1 {
 			r.Fatalf("workers are %v", states)
 		}
 		old.Crash()

@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -115,7 +116,7 @@ func TestSurvivorsAreSeatedBeforeAnyCall(t *testing.T) {
 		next := r.restart(s, func(_ *host.Config, l *hosttest.Launcher) { l.OnReattach = slowly(3 * time.Second) })
 		<-next.Seated()
 		for _, w := range next.Workers("") {
-			if w.State != pool.WorkerStarting {
+			if w.State != poolstatus.WorkerStarting {
 				r.Errorf("worker %s is %s, want starting", w.ID, w.State)
 			}
 		}

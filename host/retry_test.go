@@ -12,11 +12,12 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // events gives the pool's events of a kind.
-func (r *rig) events(kind pool.EventKind) (list []pool.Event) {
+func (r *rig) events(kind poolstatus.EventKind) (list []poolstatus.Event) {
 	for _, e := range r.settled().Events {
 		if e.Kind == kind {
 			list = append(list, e)
@@ -26,7 +27,7 @@ func (r *rig) events(kind pool.EventKind) (list []pool.Event) {
 }
 
 // wantEvents checks how many events of a kind there were.
-func (r *rig) wantEvents(kind pool.EventKind, want int) {
+func (r *rig) wantEvents(kind poolstatus.EventKind, want int) {
 	r.Helper()
 	if got := r.events(kind); len(got) != want {
 		r.Errorf("%d events %s, want %d: %+v", len(got), kind, want, got)
@@ -58,7 +59,7 @@ func TestCallThatNoWorkerGotIsOfferedAsOftenAsAttemptsSay(t *testing.T) {
 		if want := 550 * time.Millisecond; took != want { // at once, then 100, 200, 250
 			r.Errorf("gave up after %s, want %s", took, want)
 		}
-		r.wantEvents(pool.EventCallRetried, 4)
+		r.wantEvents(poolstatus.EventCallRetried, 4)
 	})
 }
 
@@ -68,7 +69,7 @@ func TestFirstDeadWorkerCostsNoPause(t *testing.T) {
 		if took := timed(func() { r.must(driver.Request{Tool: "echo"}) }); took != 0 {
 			r.Errorf("took %s", took)
 		}
-		if e := r.events(pool.EventCallRetried); len(e) != 1 || e[0].Reason != errdefs.WorkerCrashed || !strings.Contains(e[0].Detail, "echo") {
+		if e := r.events(poolstatus.EventCallRetried); len(e) != 1 || e[0].Reason != errdefs.WorkerCrashed || !strings.Contains(e[0].Detail, "echo") {
 			r.Errorf("events %+v", e)
 		}
 	})
@@ -114,7 +115,7 @@ func TestIdempotentCallIsRerunOnAnotherWorker(t *testing.T) {
 		if err != nil || driver.WorkerID(m.Payload) == first || c.Worker() == first {
 			r.Errorf("got %q, %v; the crash was on %s", m.Payload, err, first)
 		}
-		r.wantEvents(pool.EventCallRetried, 1)
+		r.wantEvents(poolstatus.EventCallRetried, 1)
 	})
 }
 
@@ -126,7 +127,7 @@ func TestRerunsAreBoundedAndCanBeSwitchedOff(t *testing.T) {
 		}
 		inBubbleNow(t, change, func(r *rig) {
 			r.wantRan(r.fails(driver.Request{Tool: "flaky", Idempotent: true}, errdefs.WorkerCrashed), true)
-			r.wantEvents(pool.EventCallRetried, crashes-1)
+			r.wantEvents(poolstatus.EventCallRetried, crashes-1)
 			r.must(driver.Request{Tool: "flaky", Idempotent: true})
 		})
 	}
@@ -135,7 +136,7 @@ func TestRerunsAreBoundedAndCanBeSwitchedOff(t *testing.T) {
 func TestWhatMayHaveRunIsNeverRerun(t *testing.T) {
 	inBubble(t, flaky(1), func(r *rig) {
 		r.wantRan(r.fails(driver.Request{Tool: "flaky"}, errdefs.WorkerCrashed), true)
-		r.wantEvents(pool.EventCallRetried, 0)
+		r.wantEvents(poolstatus.EventCallRetried, 0)
 		if s := r.settled(); s.Calls != 1 {
 			r.Errorf("%d starts", s.Calls)
 		}
@@ -154,7 +155,7 @@ func TestCallThatItsWorkerRefusedUnrunIsGivenToAnother(t *testing.T) {
 	}
 	inBubble(t, change, func(r *rig) {
 		r.must(driver.Request{Tool: "closing"})
-		r.wantEvents(pool.EventCallRetried, 1)
+		r.wantEvents(poolstatus.EventCallRetried, 1)
 	})
 }
 

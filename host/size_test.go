@@ -14,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -30,8 +31,8 @@ func launchTakes(d time.Duration) func(context.Context, driver.Spec, int) error 
 	return func(ctx context.Context, s driver.Spec, _ int) error { return slowly(d)(ctx, s) }
 }
 
-func (r *rig) hasEvent(kind pool.EventKind) bool {
-	return slices.ContainsFunc(r.Status().Pools[0].Events, func(e pool.Event) bool { return e.Kind == kind })
+func (r *rig) hasEvent(kind poolstatus.EventKind) bool {
+	return slices.ContainsFunc(r.Status().Pools[0].Events, func(e poolstatus.Event) bool { return e.Kind == kind })
 }
 
 func (r *rig) readyNow() int { return r.settled().Ready }
@@ -50,7 +51,7 @@ func TestCallThatFindsNoWorkerMakesThePoolGrowAndSucceeds(t *testing.T) {
 		if took != 20*time.Second {
 			r.Errorf("the call took %s, want the 20s of the launch", took)
 		}
-		if s := r.settled(); s.Ready != 1 || !r.hasEvent(pool.EventPoolGrown) || !r.hasEvent(pool.EventPoolShrunk) {
+		if s := r.settled(); s.Ready != 1 || !r.hasEvent(poolstatus.EventPoolGrown) || !r.hasEvent(poolstatus.EventPoolShrunk) {
 			r.Errorf("%d workers, events %+v", s.Ready, s.Events)
 		}
 	})
@@ -234,7 +235,7 @@ func TestRecyclingByCallsFailsNoCallAndLeavesNoGap(t *testing.T) {
 		if len(failed) > 0 {
 			r.Errorf("%d of %d calls failed, such as: %v", len(failed), calls, failed[0])
 		}
-		if n := r.launcher.Launches(); n < 20 || !r.hasEvent(pool.EventWorkerRecycled) {
+		if n := r.launcher.Launches(); n < 20 || !r.hasEvent(poolstatus.EventWorkerRecycled) {
 			r.Errorf("%d workers in 20s: they aren't recycled", n)
 		}
 		time.Sleep(time.Minute)

@@ -10,7 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -25,12 +25,12 @@ func withSpare(c *host.Config, l *hosttest.Launcher) {
 }
 
 // standing waits until the pool is as large as it should be, and gives its spare workers.
-func (r *rig) standing() (spare []pool.WorkerStatus) {
+func (r *rig) standing() (spare []poolstatus.Worker) {
 	r.Helper()
 	time.Sleep(3 * startTime)
 	synctest.Wait()
 	for _, w := range r.Workers("ml") {
-		if w.State == pool.WorkerSpare {
+		if w.State == poolstatus.WorkerSpare {
 			spare = append(spare, w)
 		}
 	}
@@ -107,7 +107,7 @@ func TestSpareWorkersThatCannotStartHoldNothingUp(t *testing.T) {
 			r.Errorf("spare workers %+v", spare)
 		}
 		r.must(driver.Request{Tool: "echo"})
-		failed := r.events(pool.EventStartFailed)
+		failed := r.events(poolstatus.EventStartFailed)
 		if n := len(failed); n == 0 || n > 10 || !strings.Contains(failed[0].Detail, "there is no GPU left") {
 			r.Errorf("%d events in %s: %+v", n, 3*startTime, failed)
 		}

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/stats"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -26,9 +26,9 @@ type Status struct {
 	Node      string
 	State     State
 	StartedAt time.Time
-	Pools     []pool.Status // sorted by name
-	Sessions  int           // in use on this host
-	Jobs      int           // that wait or run on this host
+	Pools     []poolstatus.Pool // sorted by name
+	Sessions  int               // in use on this host
+	Jobs      int               // that wait or run on this host
 	// Refused counts by reason the calls that failed before they had a pool, and failed
 	// calls of host tools.
 	Refused map[errdefs.Reason]uint64
@@ -73,7 +73,7 @@ func (h *Host) Pools() []string { return h.pools.Names() }
 
 // Workers lists the workers of one pool, or with an empty name of all pools, sorted by
 // pool, then by seat. A dead worker is listed until it's replaced.
-func (h *Host) Workers(name string) []pool.WorkerStatus { return h.pools.Workers(name) }
+func (h *Host) Workers(name string) []poolstatus.Worker { return h.pools.Workers(name) }
 
 // ToolCalls returns the ended calls by pool and tool.
 func (h *Host) ToolCalls() map[string]map[string]stats.ToolTotals {

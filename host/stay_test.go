@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -143,7 +144,7 @@ func TestReloadWithMoveWithoutSaveNamesTheSessionsThatLoseTheirBytes(t *testing.
 	inBubble(t, keptIn(registry.NewLocal(0), failingSave(new(atomic.Bool)), waive), func(r *rig) {
 		r.carries("bad", "a", "a")
 		var warning string
-		err := r.Reload(r.Context(), "ml", host.ReloadOptions{Progress: func(step pool.ReloadProgress) { warning = step.Warning }})
+		err := r.Reload(r.Context(), "ml", host.ReloadOptions{Progress: func(step poolstatus.ReloadProgress) { warning = step.Warning }})
 		if err != nil || !strings.Contains(warning, "saved=None") || !strings.Contains(warning, `"bad"`) {
 			r.Errorf("warning %q, error %v", warning, err)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -111,7 +112,7 @@ func TestWithoutAFreeGPUTheOldWorkerEndsFirstAndCallsWait(t *testing.T) {
 				if calls, wrong := stop(); len(wrong) > 0 {
 					r.Errorf("%d of %d calls went wrong: %v", len(wrong), calls, wrong)
 				}
-				if slices.ContainsFunc(before, func(w *hosttest.Worker) bool { return !w.Stopped() }) || r.hasEvent(pool.EventStartFailed) {
+				if slices.ContainsFunc(before, func(w *hosttest.Worker) bool { return !w.Stopped() }) || r.hasEvent(poolstatus.EventStartFailed) {
 					r.Errorf("an old worker serves on, or a start has failed: %+v", r.settled())
 				}
 			})

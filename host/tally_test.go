@@ -11,7 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/hosttest"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -62,7 +62,7 @@ func refused(err error) bool {
 }
 
 // checkWorkerCounts: what runs is at a worker, and at rest nothing waits.
-func (m *model) checkWorkerCounts(rt *rapid.T, s pool.Status) {
+func (m *model) checkWorkerCounts(rt *rapid.T, s poolstatus.Pool) {
 	var calls uint64
 	for _, w := range m.rig.Workers("") {
 		calls += w.Calls

@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -26,7 +27,7 @@ type engine struct {
 	*host.Host
 
 	mu     sync.Mutex
-	events []pool.Event
+	events []poolstatus.Event
 	news   chan struct{} // closed and renewed with each event
 }
 
@@ -55,7 +56,7 @@ func newEngine(t *testing.T, change func(*pool.Config)) *engine {
 	return e
 }
 
-func (e *engine) note(ev pool.Event) {
+func (e *engine) note(ev poolstatus.Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.events = append(e.events, ev)
@@ -64,7 +65,7 @@ func (e *engine) note(ev pool.Event) {
 }
 
 // await waits for the n-th event of a kind.
-func (e *engine) await(kind pool.EventKind, n int) pool.Event {
+func (e *engine) await(kind poolstatus.EventKind, n int) poolstatus.Event {
 	e.Helper()
 	late := time.After(patience)
 	for {
@@ -80,13 +81,13 @@ func (e *engine) await(kind pool.EventKind, n int) pool.Event {
 	}
 }
 
-func (e *engine) told(kind pool.EventKind) ([]pool.Event, <-chan struct{}) {
+func (e *engine) told(kind poolstatus.EventKind) ([]poolstatus.Event, <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(e.events), func(ev pool.Event) bool { return ev.Kind != kind }), e.news
+	return slices.DeleteFunc(slices.Clone(e.events), func(ev poolstatus.Event) bool { return ev.Kind != kind }), e.news
 }
 
-func (e *engine) wantNone(kind pool.EventKind) {
+func (e *engine) wantNone(kind poolstatus.EventKind) {
 	e.Helper()
 	if got, _ := e.told(kind); len(got) > 0 {
 		e.Errorf("events %s: %+v", kind, got)
@@ -175,7 +176,7 @@ func TestSegfaultTaintsItsSeat(t *testing.T) {
 	if errdefs.ReasonOf(err) != errdefs.WorkerCrashed || !errdefs.MayHaveRun(err) {
 		t.Fatalf("a segfault gave %v", err)
 	}
-	tainted, ready := e.await(pool.EventWorkerTainted, 1), e.await(pool.EventWorkerReady, 2)
+	tainted, ready := e.await(poolstatus.EventWorkerTainted, 1), e.await(poolstatus.EventWorkerReady, 2)
 	if empty := ready.At.Sub(tainted.At); empty < 2*time.Second {
 		t.Errorf("the seat was empty for %s, want 2 s", empty)
 	}
@@ -188,7 +189,7 @@ func TestIdempotentCallSurvivesTheSegfaultOfItsWorker(t *testing.T) {
 	if _, err := e.call(t.Context(), driver.Request{Tool: "segfault_once", Idempotent: true}, map[string]any{"path": mark}); err != nil {
 		t.Errorf("the second worker should have answered: %v", err)
 	}
-	if ev := e.await(pool.EventCallRetried, 1); ev.Reason != errdefs.WorkerCrashed {
+	if ev := e.await(poolstatus.EventCallRetried, 1); ev.Reason != errdefs.WorkerCrashed {
 		t.Errorf("retried because of %s", ev.Reason)
 	}
 }
@@ -200,13 +201,13 @@ func TestExceptionThatTheBarrierNamesReplacesItsWorker(t *testing.T) {
 	if errdefs.ReasonOf(err) != errdefs.PythonException {
 		t.Fatal(err)
 	}
-	if ev := e.await(pool.EventWorkerTainted, 1); ev.Worker != w || !strings.Contains(ev.Detail, "Broken") {
+	if ev := e.await(poolstatus.EventWorkerTainted, 1); ev.Worker != w || !strings.Contains(ev.Detail, "Broken") {
 		t.Errorf("event %+v", ev)
 	}
 	if again := e.must("echo", nil); again == w {
 		t.Error("the tainted worker runs calls still")
 	}
-	e.wantNone(pool.EventWorkerDied)
+	e.wantNone(poolstatus.EventWorkerDied)
 }
 
 func TestToolThatHoldsTheInterpreterIsNotTakenForHung(t *testing.T) {
@@ -220,7 +221,7 @@ func TestToolThatHoldsTheInterpreterIsNotTakenForHung(t *testing.T) {
 	if got := e.must("echo", nil); got != w {
 		t.Errorf("%s was replaced", w)
 	}
-	e.wantNone(pool.EventWorkerHung)
+	e.wantNone(poolstatus.EventWorkerHung)
 }
 
 func TestIdleWorkerThatNoLongerReadsIsReplaced(t *testing.T) {
@@ -228,7 +229,7 @@ func TestIdleWorkerThatNoLongerReadsIsReplaced(t *testing.T) {
 	t.Parallel()
 	e := newEngine(t, nimble)
 	w := e.must("leave_a_thread_that_holds", map[string]any{"seconds": 3600})
-	if ev := e.await(pool.EventWorkerHung, 1); ev.Worker != w || ev.Reason != errdefs.WorkerHung {
+	if ev := e.await(poolstatus.EventWorkerHung, 1); ev.Worker != w || ev.Reason != errdefs.WorkerHung {
 		t.Errorf("event %+v", ev)
 	}
 	if again := e.must("echo", nil); again == w {
@@ -410,7 +411,7 @@ func TestCancelsOfABusyWorkerHarmNobody(t *testing.T) {
 		}
 	}
 	e.begin("compute", 12)
-	e.wantNone(pool.EventWorkerKilled)
+	e.wantNone(poolstatus.EventWorkerKilled)
 }
 
 func TestToolThatDoesNotStopIsEndedBesideBusyOnes(t *testing.T) {
@@ -419,5 +420,5 @@ func TestToolThatDoesNotStopIsEndedBesideBusyOnes(t *testing.T) {
 	e := crowded(t)
 	e.begin("compute", 4)
 	e.begin("go_on", 1)[0].Close()
-	e.await(pool.EventWorkerKilled, 1)
+	e.await(poolstatus.EventWorkerKilled, 1)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -221,7 +222,7 @@ func (d *deployedPools) replaceWorkers(ctx context.Context, pools []pool.Config,
 	if err != nil {
 		return err
 	}
-	opts := host.ReloadOptions{Progress: func(step pool.ReloadProgress) { warn(step.Warning) }}
+	opts := host.ReloadOptions{Progress: func(step poolstatus.ReloadProgress) { warn(step.Warning) }}
 	for _, p := range pools {
 		if !d.mixed[p.Name] {
 			continue

@@ -16,7 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/plugin/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -330,7 +330,7 @@ func TestReloadAfterARestartLetsTheOldCodeFinishItsCall(t *testing.T) {
 	reloaded := make(chan error, 1)
 	go func() { reloaded <- sp.Reload(t.Context(), "", nil) }()
 	awaitFact(t, "a new worker serves", func() bool {
-		return slices.ContainsFunc(sp.Workers(""), func(w pool.WorkerStatus) bool { return w.Process.PID != old && w.State == pool.WorkerReady })
+		return slices.ContainsFunc(sp.Workers(""), func(w poolstatus.Worker) bool { return w.Process.PID != old && w.State == poolstatus.WorkerReady })
 	})
 	r.wantResult(sp, "job")
 	if err := <-reloaded; err != nil {

@@ -26,12 +26,12 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/storedjobs"
 	"github.com/snakepit-go/snakepit/host/internal/upgrade"
 	"github.com/snakepit-go/snakepit/host/logging"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/telemetry"
 	"github.com/snakepit-go/snakepit/host/web"
 	"github.com/snakepit-go/snakepit/internal/bucket"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/internal/joining"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/putbuffer"
 	"github.com/snakepit-go/snakepit/internal/sockets"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
@@ -325,7 +325,7 @@ func (h *Host) Record() Record { return h.record }
 func (h *Host) Status() host.Status { return h.engine.Status() }
 
 // Workers lists the workers of a pool; those of all pools if pool is empty.
-func (h *Host) Workers(pool string) []pool.WorkerStatus { return h.engine.Workers(pool) }
+func (h *Host) Workers(pool string) []poolstatus.Worker { return h.engine.Workers(pool) }
 
 // Sessions is embed.Host.Sessions, which has its description.
 func (h *Host) Sessions(ctx context.Context, pool string) ([]host.SessionStatus, error) {

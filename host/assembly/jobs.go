@@ -18,6 +18,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -68,8 +69,8 @@ func (h *Host) misfits(ctx context.Context, pool string, before []driver.Offered
 
 // reloadBesideJobs reloads a pool. If waiting jobs don't fit its tools afterwards, its last step is told again with that warning.
 func (h *Host) reloadBesideJobs(ctx context.Context, name string, opts host.ReloadOptions) error {
-	before, last := h.engine.Tools(name), pool.ReloadProgress{Pool: name}
-	tell := func(step pool.ReloadProgress) {
+	before, last := h.engine.Tools(name), poolstatus.ReloadProgress{Pool: name}
+	tell := func(step poolstatus.ReloadProgress) {
 		last = step
 		if opts.Progress != nil {
 			opts.Progress(step)

@@ -13,13 +13,13 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/client"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // poolStatus is how the one pool of a host is.
-func poolStatus(sp *assembly.Host) pool.Status { return sp.Status().Pools[0] }
+func poolStatus(sp *assembly.Host) poolstatus.Pool { return sp.Status().Pools[0] }
 
 // overridden are the knobs that are set for all hosts and hold on this one.
 func overridden(sp *assembly.Host) string {

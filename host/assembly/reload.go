@@ -15,11 +15,12 @@ import (
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/watch"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // Reload is embed.Host.Reload, which has its description.
-func (h *Host) Reload(ctx context.Context, pool string, progress func(pool.ReloadProgress)) error {
+func (h *Host) Reload(ctx context.Context, pool string, progress func(poolstatus.ReloadProgress)) error {
 	if err := h.refuseEnded(); err != nil {
 		return err
 	}

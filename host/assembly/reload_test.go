@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/assembly"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -79,8 +79,8 @@ func TestNewCodeIsServedAfterAReloadAndNoCallFails(t *testing.T) {
 	at, stop := callers(t, sp)
 	await(t, "the old version", func() bool { return at() == 1 })
 	rewrite(t, cfg, "1 + 1")
-	var steps []pool.ReloadProgress
-	if err := sp.Reload(t.Context(), "", func(p pool.ReloadProgress) { steps = append(steps, p) }); err != nil {
+	var steps []poolstatus.ReloadProgress
+	if err := sp.Reload(t.Context(), "", func(p poolstatus.ReloadProgress) { steps = append(steps, p) }); err != nil {
 		t.Fatal(err)
 	}
 	await(t, "the new version", func() bool { return at() == 2 })

@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/pack"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // reloadPool replaces the workers of one pool. Shipped code is unpacked as it is now.
@@ -26,7 +27,7 @@ func (h *Host) reloadPool(ctx context.Context, name string, opts host.ReloadOpti
 	if err != nil {
 		h.logger.Error("the pool keeps its code", "pool", name, "error", err)
 		if moved.Warning != "" && opts.Progress != nil {
-			opts.Progress(pool.ReloadProgress{Pool: name, Warning: moved.Warning})
+			opts.Progress(poolstatus.ReloadProgress{Pool: name, Warning: moved.Warning})
 		}
 		return err
 	}
@@ -35,7 +36,7 @@ func (h *Host) reloadPool(ctx context.Context, name string, opts host.ReloadOpti
 	}
 	for _, p := range h.engine.Status().Pools {
 		if p.Name == name && opts.Progress != nil {
-			opts.Progress(pool.ReloadProgress{Pool: name, Total: p.Ready, Replaced: p.Ready, Warning: moved.Warning})
+			opts.Progress(poolstatus.ReloadProgress{Pool: name, Total: p.Ready, Replaced: p.Ready, Warning: moved.Warning})
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -20,13 +21,13 @@ const (
 type Breaker struct {
 	pool   string
 	config func() Config // its result may change at any time
-	tell   func(State, string)
+	tell   func(poolstatus.BreakerState, string)
 
 	quiet atomic.Bool // closed, with no failure since the last success
 	shut  atomic.Bool // not closed
 
 	mu       sync.Mutex // guards all below
-	state    State
+	state    poolstatus.BreakerState
 	failures int
 	newest   error     // the newest failure; not nil unless it's closed and quiet
 	starts   int       // failures that were starts
@@ -39,8 +40,8 @@ type Breaker struct {
 
 // New makes a closed breaker for the pool of that name. The breaker calls tell at each change of state, with
 // a reason. tell must not block.
-func New(pool string, config func() Config, tell func(s State, why string)) *Breaker {
-	b := &Breaker{pool: pool, config: config, tell: tell, state: Closed}
+func New(pool string, config func() Config, tell func(s poolstatus.BreakerState, why string)) *Breaker {
+	b := &Breaker{pool: pool, config: config, tell: tell, state: poolstatus.BreakerClosed}
 	b.quiet.Store(true)
 	return b
 }
@@ -57,7 +58,7 @@ func (b *Breaker) Admit(now time.Time) (probe uint64, err error) {
 	}
 	probe, first, err := b.admitSlowly(now)
 	if first {
-		b.tell(HalfOpen, "a call is let through to see whether it's over")
+		b.tell(poolstatus.BreakerHalfOpen, "a call is let through to see whether it's over")
 	}
 	return probe, err
 }
@@ -68,20 +69,20 @@ func (b *Breaker) admitSlowly(now time.Time) (probe uint64, first bool, err erro
 	conf := b.config()
 	left := b.retryAt.Sub(now)
 	switch {
-	case b.state == Closed || conf.Threshold < 0:
+	case b.state == poolstatus.BreakerClosed || conf.Threshold < 0:
 		return 0, false, nil
-	case b.state == HalfOpen && b.probes < conf.Probes:
+	case b.state == poolstatus.BreakerHalfOpen && b.probes < conf.Probes:
 		b.probes++
 		return b.round, false, nil
-	case b.state == HalfOpen && left > 0:
+	case b.state == poolstatus.BreakerHalfOpen && left > 0:
 		return 0, false, b.refusal(min(left, probeRetry))
 	case left > 0:
 		return 0, false, b.refusal(left)
 	}
 	// It's time for the first probe, or for another one because those under way have
 	// taken longer than Reset.
-	first = b.state == Open
-	b.state = HalfOpen
+	first = b.state == poolstatus.BreakerOpen
+	b.state = poolstatus.BreakerHalfOpen
 	b.retryAt = now.Add(conf.Reset)
 	b.round++
 	b.probes = 1
@@ -104,7 +105,7 @@ func (b *Breaker) Refuses(now time.Time, probe uint64) error {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if left := b.retryAt.Sub(now); b.state == Open && left > 0 && b.config().Threshold >= 0 {
+	if left := b.retryAt.Sub(now); b.state == poolstatus.BreakerOpen && left > 0 && b.config().Threshold >= 0 {
 		return b.refusal(left)
 	}
 	return nil
@@ -118,7 +119,7 @@ func (b *Breaker) GiveBack(probe uint64) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.state == HalfOpen && b.round == probe {
+	if b.state == poolstatus.BreakerHalfOpen && b.round == probe {
 		b.probes--
 	}
 }
@@ -132,20 +133,20 @@ func (b *Breaker) Succeeded(probe uint64) {
 	closed := b.succeededLocked(probe)
 	b.mu.Unlock()
 	if closed {
-		b.tell(Closed, "")
+		b.tell(poolstatus.BreakerClosed, "")
 	}
 }
 
 func (b *Breaker) succeededLocked(probe uint64) (closed bool) {
 	switch {
-	case b.state == Closed:
+	case b.state == poolstatus.BreakerClosed:
 		b.forget()
-	case b.state == HalfOpen && probe != 0:
+	case b.state == poolstatus.BreakerHalfOpen && probe != 0:
 		b.passed++
 		if b.passed < b.config().Probes {
 			return false
 		}
-		b.state = Closed
+		b.state = poolstatus.BreakerClosed
 		b.forget()
 		b.shut.Store(false)
 		return true
@@ -173,7 +174,7 @@ func (b *Breaker) Crashed(now time.Time, why error, killed bool) {
 	opened := b.fail(now, why, ofARunningWorker)
 	b.mu.Unlock()
 	if opened {
-		b.tell(Open, why.Error())
+		b.tell(poolstatus.BreakerOpen, why.Error())
 	}
 }
 
@@ -183,7 +184,7 @@ func (b *Breaker) StartFailed(now time.Time, why error) {
 	opened := b.fail(now, why, ofAStart)
 	b.mu.Unlock()
 	if opened {
-		b.tell(Open, why.Error())
+		b.tell(poolstatus.BreakerOpen, why.Error())
 	}
 }
 
@@ -201,11 +202,11 @@ func (b *Breaker) fail(now time.Time, why error, start bool) (opened bool) {
 		b.starts++
 	}
 	conf := b.config()
-	belowThreshold := b.state == Closed && b.failures < conf.Threshold
-	if conf.Threshold < 0 || b.state == Open || belowThreshold {
+	belowThreshold := b.state == poolstatus.BreakerClosed && b.failures < conf.Threshold
+	if conf.Threshold < 0 || b.state == poolstatus.BreakerOpen || belowThreshold {
 		return false
 	}
-	b.state = Open
+	b.state = poolstatus.BreakerOpen
 	b.retryAt = now.Add(conf.Reset)
 	b.shut.Store(true)
 	return true
@@ -221,19 +222,19 @@ func (b *Breaker) Started() {
 	closed := b.startedLocked()
 	b.mu.Unlock()
 	if closed {
-		b.tell(Closed, "a worker could start")
+		b.tell(poolstatus.BreakerClosed, "a worker could start")
 	}
 }
 
 func (b *Breaker) startedLocked() (closed bool) {
 	b.failures -= b.starts
 	b.starts = 0
-	closed = b.state == Open && b.failures < b.config().Threshold
+	closed = b.state == poolstatus.BreakerOpen && b.failures < b.config().Threshold
 	if closed {
-		b.state = Closed
+		b.state = poolstatus.BreakerClosed
 		b.shut.Store(false)
 	}
-	if b.state == Closed && b.failures == 0 {
+	if b.state == poolstatus.BreakerClosed && b.failures == 0 {
 		b.forget()
 	}
 	return closed
@@ -243,20 +244,20 @@ func (b *Breaker) startedLocked() (closed bool) {
 func (b *Breaker) Reset() {
 	b.mu.Lock()
 	wasShut := b.shut.Swap(false)
-	b.state = Closed
+	b.state = poolstatus.BreakerClosed
 	b.forget()
 	b.mu.Unlock()
 	if wasShut {
-		b.tell(Closed, "the workers have another configuration")
+		b.tell(poolstatus.BreakerClosed, "the workers have another configuration")
 	}
 }
 
 // Status is the breaker's state now.
-func (b *Breaker) Status() Status {
+func (b *Breaker) Status() poolstatus.Breaker {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s := Status{State: b.state, Failures: b.failures}
-	if b.state == Open {
+	s := poolstatus.Breaker{State: b.state, Failures: b.failures}
+	if b.state == poolstatus.BreakerOpen {
 		s.RetryAt = b.retryAt
 	}
 	return s

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/breaker"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -18,14 +19,14 @@ type bench struct {
 	*breaker.Breaker
 
 	now  time.Time
-	told []breaker.State
+	told []poolstatus.BreakerState
 }
 
 func newBench(t *testing.T, cfg breaker.Config) *bench {
 	t.Helper()
 	b := &bench{T: t, now: time.Unix(1e9, 0)}
 	cfg = cfg.WithDefaults()
-	b.Breaker = breaker.New("ml", func() breaker.Config { return cfg }, func(s breaker.State, _ string) { b.told = append(b.told, s) })
+	b.Breaker = breaker.New("ml", func() breaker.Config { return cfg }, func(s poolstatus.BreakerState, _ string) { b.told = append(b.told, s) })
 	return b
 }
 
@@ -54,7 +55,7 @@ func (b *bench) refuses(after time.Duration) {
 	}
 }
 
-func (b *bench) wantTold(want ...breaker.State) {
+func (b *bench) wantTold(want ...poolstatus.BreakerState) {
 	b.Helper()
 	if !slices.Equal(b.told, want) || len(want) > 0 && b.Status().State != want[len(want)-1] {
 		b.Errorf("told %v, and is %s; want %v", b.told, b.Status().State, want)
@@ -76,9 +77,9 @@ func TestProbesDecideWhetherAnOpenBreakerCloses(t *testing.T) {
 	b.GiveBack(second)
 	third := b.admits()
 	b.Succeeded(first)
-	b.wantTold(breaker.Open, breaker.HalfOpen)
+	b.wantTold(poolstatus.BreakerOpen, poolstatus.BreakerHalfOpen)
 	b.Succeeded(third)
-	b.wantTold(breaker.Open, breaker.HalfOpen, breaker.Closed)
+	b.wantTold(poolstatus.BreakerOpen, poolstatus.BreakerHalfOpen, poolstatus.BreakerClosed)
 	if b.admits() != 0 || !b.Quiet() {
 		t.Error("it remembers what is over")
 	}
@@ -94,7 +95,7 @@ func TestProbeThatCrashesOpensTheBreakerAgain(t *testing.T) {
 	}
 	b.crash(1)
 	b.refuses(time.Second)
-	b.wantTold(breaker.Open, breaker.HalfOpen, breaker.Open)
+	b.wantTold(poolstatus.BreakerOpen, poolstatus.BreakerHalfOpen, poolstatus.BreakerOpen)
 }
 
 func TestProbeThatTakesLongerThanResetLetsAnotherThrough(t *testing.T) {
@@ -118,12 +119,12 @@ func TestKillsThatComeTogetherAreOneFailure(t *testing.T) {
 		b.Crashed(b.now, errCrash, true)
 		b.now = b.now.Add(20 * time.Millisecond)
 	}
-	if s := b.Status(); s.Failures != 1 || s.State != breaker.Closed {
+	if s := b.Status(); s.Failures != 1 || s.State != poolstatus.BreakerClosed {
 		t.Errorf("%+v", s)
 	}
 	b.now = b.now.Add(time.Second)
 	b.Crashed(b.now, errCrash, true)
-	b.wantTold(breaker.Open)
+	b.wantTold(poolstatus.BreakerOpen)
 }
 
 func TestStartThatSucceedsTakesBackThoseThatFailed(t *testing.T) {
@@ -131,9 +132,9 @@ func TestStartThatSucceedsTakesBackThoseThatFailed(t *testing.T) {
 	b := newBench(t, breaker.Config{Threshold: 2})
 	b.StartFailed(b.now, errCrash)
 	b.StartFailed(b.now, errCrash)
-	b.wantTold(breaker.Open)
+	b.wantTold(poolstatus.BreakerOpen)
 	b.Started()
-	b.wantTold(breaker.Open, breaker.Closed)
+	b.wantTold(poolstatus.BreakerOpen, poolstatus.BreakerClosed)
 	b.crash(1)
 	b.Started()
 	if s := b.Status(); s.Failures != 1 {

@@ -21,20 +21,3 @@ func (c Config) WithDefaults() Config {
 	c.Probes = cmp.Or(c.Probes, defaults.BreakerProbes)
 	return c
 }
-
-// State says whether a breaker lets calls through.
-type State string
-
-// The states of a breaker.
-const (
-	Closed   State = "closed"    // all calls
-	Open     State = "open"      // none
-	HalfOpen State = "half_open" // Config.Probes calls, the probes
-)
-
-// Status is the state of a breaker at one moment.
-type Status struct {
-	State    State
-	Failures int       // in a row: crashes, hangs and failed starts
-	RetryAt  time.Time // when it lets calls through again; zero unless it's open
-}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // ReloadProgress is how far a pool's reload has come.
@@ -25,7 +25,7 @@ type ReloadProgress struct {
 // A pool keeps its environment; the log has an error if its requirements have changed. A pool of a pack or
 // of Config.FS gets the code and the packages that are there now; if they are new, progress is called only at the end.
 func (h *Host) Reload(ctx context.Context, name string, progress func(ReloadProgress)) error {
-	return h.assembled.Reload(ctx, name, func(p pool.ReloadProgress) {
+	return h.assembled.Reload(ctx, name, func(p poolstatus.ReloadProgress) {
 		if progress != nil {
 			progress(ReloadProgress{Pool: p.Pool, Total: p.Total, Replaced: p.Replaced, Worker: string(p.Worker), Warning: p.Warning})
 		}

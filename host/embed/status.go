@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/snakepit-go/snakepit/host/events"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -76,7 +76,7 @@ func (h *Host) Status() Status {
 	return Status{Node: s.Node, State: string(s.State), StartedAt: s.StartedAt, Pools: convert(s.Pools, poolStatus), Sessions: s.Sessions, Jobs: s.Jobs}
 }
 
-func poolStatus(p pool.Status) PoolStatus {
+func poolStatus(p poolstatus.Pool) PoolStatus {
 	recycled := map[string]uint64{}
 	for cause, count := range p.Recycled {
 		recycled[string(cause)] = count
@@ -94,7 +94,7 @@ func (h *Host) Workers(pool string) []WorkerStatus {
 	return convert(h.assembled.Workers(pool), workerStatus)
 }
 
-func workerStatus(w pool.WorkerStatus) WorkerStatus {
+func workerStatus(w poolstatus.Worker) WorkerStatus {
 	return WorkerStatus{
 		ID: string(w.ID), Pool: w.Pool, Node: w.Node, Process: Process(w.Process), State: string(w.State), StartedAt: w.StartedAt,
 		Slots: w.Slots, Busy: w.Busy, Calls: w.Calls, Errors: w.Errors, LastError: w.LastError, Sessions: w.Sessions, RSS: w.RSS, Devices: w.Devices,

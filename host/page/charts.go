@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // Ten minutes of points are kept, so the charts are full when the page opens.
@@ -62,7 +62,7 @@ func (p *Page) Run(ctx context.Context) {
 }
 
 // between makes the point for the time between two statuses.
-func between(before, pools []pool.Status, seconds float64) (p point) {
+func between(before, pools []poolstatus.Pool, seconds float64) (p point) {
 	for _, pool := range pools {
 		was := earlier(before, pool)
 		run := pool.RunTime.Since(was.RunTime)
@@ -79,11 +79,11 @@ func between(before, pools []pool.Status, seconds float64) (p point) {
 }
 
 // earlier finds a pool's former status. It's zero for a pool that was added since, also under a former name.
-func earlier(before []pool.Status, now pool.Status) pool.Status {
+func earlier(before []poolstatus.Pool, now poolstatus.Pool) poolstatus.Pool {
 	for _, was := range before {
 		if was.Name == now.Name && was.Received <= now.Received {
 			return was
 		}
 	}
-	return pool.Status{}
+	return poolstatus.Pool{}
 }

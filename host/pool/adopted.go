@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // adoptedWait is how long an adopted worker without a session is kept.
@@ -31,8 +32,8 @@ func (p *Pool) AwaitStart(ctx context.Context, m *Member) bool {
 		p.mu.Lock()
 		state, changed := m.state, p.changed
 		p.mu.Unlock()
-		if state != WorkerStarting {
-			return state == WorkerReady
+		if state != poolstatus.WorkerStarting {
+			return state == poolstatus.WorkerReady
 		}
 		select {
 		case <-changed:
@@ -55,7 +56,7 @@ func (p *Pool) StartingReattached() (all []*Member) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, m := range p.members {
-		if m.reattached && m.state == WorkerStarting {
+		if m.reattached && m.state == poolstatus.WorkerStarting {
 			all = append(all, m)
 		}
 	}
@@ -96,7 +97,7 @@ func (rec *reconciler) isUnused(s *seat, now time.Time, next *alarm) bool {
 	rec.pool.mu.Lock()
 	defer rec.pool.mu.Unlock()
 	leaves := s.since.Add(adoptedWait)
-	if m := s.member; m.retiring && m.state == WorkerReady {
+	if m := s.member; m.retiring && m.state == poolstatus.WorkerReady {
 		leaves = m.age.since.Add(retiringWait)
 	}
 	switch {
@@ -127,7 +128,7 @@ func (rec *reconciler) endStarting(m *Member) {
 func (p *Pool) starting(m *Member) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return m.state == WorkerStarting
+	return m.state == poolstatus.WorkerStarting
 }
 
 // retireAdopted ends all adopted workers: they run an outdated adapter. Seats that are set aside get no new call, and wait for a worker that starts.

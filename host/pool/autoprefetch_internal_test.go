@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -258,7 +259,7 @@ func TestCallWhoseHomeHasGoneWhileItWaitedGetsASlotForItsHook(t *testing.T) {
 		synctest.Wait()
 		var out replies
 		p.mu.Lock()
-		home.state, p.auto.pause = WorkerDead, 0
+		home.state, p.auto.pause = poolstatus.WorkerDead, 0
 		p.grantWaiting(busy, &out)
 		p.mu.Unlock()
 		out.send()

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -129,7 +130,7 @@ func (p *Pool) markLost(m *Member, err error) {
 	if taints && isKill(e) && p.env.LeaseLost() {
 		taints = false // the end of the lease has killed the worker
 	}
-	lost := p.withdrawIf(m, WorkerDead, func() bool {
+	lost := p.withdrawIf(m, poolstatus.WorkerDead, func() bool {
 		if m.gone() {
 			return false
 		}
@@ -139,12 +140,12 @@ func (p *Pool) markLost(m *Member, err error) {
 	if !lost || err == nil {
 		return
 	}
-	p.event.emit(EventWorkerDied, m.id, errdefs.ReasonOf(err), err.Error())
+	p.event.emit(poolstatus.EventWorkerDied, m.id, errdefs.ReasonOf(err), err.Error())
 	if !known {
 		return
 	}
 	if taints && conf.Taint > 0 {
-		p.event.emit(EventWorkerTainted, m.id, e.Reason, e.Exit.String()+": its seat stays empty for "+conf.Taint.String())
+		p.event.emit(poolstatus.EventWorkerTainted, m.id, e.Reason, e.Exit.String()+": its seat stays empty for "+conf.Taint.String())
 	}
 	if !isKill(e) {
 		p.countCrash(m, err) // a SIGKILL of an idle worker says nothing about the pool

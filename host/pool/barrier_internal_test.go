@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -17,8 +18,8 @@ func TestTaintCountsFromTheMomentAWorkerIsDead(t *testing.T) {
 	cfg := Config{Name: "p", Command: driver.Command{Path: "fake"}, Barrier: Barrier{Taint: time.Minute}}.WithDefaults(time.Hour)
 	var m *Member
 	var empty time.Duration
-	p := New(cfg, Env{Node: "n", Log: hclog.NewNullLogger(), Tell: func(e Event) {
-		if e.Kind == EventWorkerDied {
+	p := New(cfg, Env{Node: "n", Log: hclog.NewNullLogger(), Tell: func(e poolstatus.Event) {
+		if e.Kind == poolstatus.EventWorkerDied {
 			empty = m.pool.taintDelay(m) // what the seat asks at this moment
 		}
 	}})

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // The slots that a batch tool adds to a worker run no call of another tool. Such a call is granted one all the
@@ -48,7 +49,7 @@ func (m *Member) isBlocked() bool { return m.slotsLeft() <= min(m.batched, 1) }
 
 // mustPark reports whether a call that was just granted m has to stay in the pool. A job or a hook never does.
 func (p *Pool) mustPark(m *Member, t *Ticket) bool {
-	if m.uses == nil || m.state != WorkerReady || m.exclusive || t.isReserved || t.isJob || p.isClosed() {
+	if m.uses == nil || m.state != poolstatus.WorkerReady || m.exclusive || t.isReserved || t.isJob || p.isClosed() {
 		return false
 	}
 	use := m.uses[t.tool]
@@ -164,7 +165,7 @@ func (p *Pool) nextParked(m *Member) *waiter {
 	if other == nil || next != nil && next.number <= other.Value.number {
 		return next
 	}
-	if m.state == WorkerReady && m.available() && m.takesStrangers() && !m.exclusive && !m.isBlocked() {
+	if m.state == poolstatus.WorkerReady && m.available() && m.takesStrangers() && !m.exclusive && !m.isBlocked() {
 		return other.Value
 	}
 	return next
@@ -214,7 +215,7 @@ func (p *Pool) JobSlots() int {
 	defer p.mu.Unlock()
 	slots := 0
 	for _, m := range p.serving {
-		if m.state == WorkerReady && !m.retiring {
+		if m.state == poolstatus.WorkerReady && !m.retiring {
 			slots += m.slots - m.batchSlots
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -219,7 +220,7 @@ func TestWorkerThatEndsInOrderStillGetsItsParkedCalls(t *testing.T) {
 func TestParkedCallsLeaveAWorkerThatIsDeadOrStuck(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(batchPool, *Grant){
-		"dead":  func(p batchPool, g *Grant) { p.withdraw(g.member, WorkerStopping) },
+		"dead":  func(p batchPool, g *Grant) { p.withdraw(g.member, poolstatus.WorkerStopping) },
 		"stuck": func(p batchPool, g *Grant) { p.markUnresponsive(g); p.startDraining(g.member) },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -3,6 +3,8 @@ package pool
 import (
 	"context"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // A MoveRule says whether a call that waits for home may take another worker, to which its session then moves.
@@ -99,7 +101,7 @@ func (p *Pool) offerToFreeWorkers(w *waiter) {
 	var out replies
 	p.mu.Lock()
 	isWaiting := w.isQueued || w.parked.Listed()
-	if isWaiting && !w.isMover && w.home.state != WorkerStarting && !w.home.frozen {
+	if isWaiting && !w.isMover && w.home.state != poolstatus.WorkerStarting && !w.home.frozen {
 		w.isMover, w.mover.Value, w.since = true, w, time.Now()
 		p.movers.Push(&w.mover)
 		if m := p.workerForMove(); m != nil {

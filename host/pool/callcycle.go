@@ -1,6 +1,9 @@
 package pool
 
-import "github.com/snakepit-go/snakepit/proto/errdefs"
+import (
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
 
 // stall counts the queued calls that a running call waits for. The running call has made them in
 // its own pool, directly or through other calls.
@@ -80,10 +83,10 @@ func (p *Pool) stuck() bool {
 		return false
 	}
 	for _, m := range p.members {
-		if m.state == WorkerStarting {
+		if m.state == poolstatus.WorkerStarting {
 			return false
 		}
-		if m.state == WorkerReady && !m.allStalled() {
+		if m.state == poolstatus.WorkerReady && !m.allStalled() {
 			return false
 		}
 	}

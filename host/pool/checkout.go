@@ -7,6 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/fairqueue"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -254,7 +255,7 @@ func (p *Pool) pick(at Placement, t *Ticket) *Member {
 		}
 		return at.Home
 	}
-	if at.Next != nil && at.Next.state == WorkerReady && at.Next.available() && !p.mustPark(at.Next, t) && at.Next.takesStrangers() {
+	if at.Next != nil && at.Next.state == poolstatus.WorkerReady && at.Next.available() && !p.mustPark(at.Next, t) && at.Next.takesStrangers() {
 		return at.Next
 	}
 	if at.Strict == "" {

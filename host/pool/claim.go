@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
@@ -185,7 +186,7 @@ func (p *Pool) readyForStrangers() int {
 	}
 	n := 0
 	for _, m := range p.members {
-		if m.state == WorkerReady && m.claim == nil && !m.retiring {
+		if m.state == poolstatus.WorkerReady && m.claim == nil && !m.retiring {
 			n++
 		}
 	}

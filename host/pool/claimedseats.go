@@ -3,6 +3,8 @@ package pool
 import (
 	"slices"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // maxStartsForWaiters bounds the workers that are started at once for calls that wait for one of their own.
@@ -41,7 +43,7 @@ func (p *Pool) awaitsStops() bool {
 	defer p.mu.Unlock()
 	claimed, ending := 0, 0
 	for _, m := range p.members {
-		if m.claim == nil || m.state == WorkerDead {
+		if m.claim == nil || m.state == poolstatus.WorkerDead {
 			continue
 		}
 		claimed++
@@ -64,8 +66,8 @@ func (rec *reconciler) endClaimed(now time.Time, next *alarm) {
 	rec.endUnloaded()
 	for _, s := range rec.heavyClaimed() {
 		rec.endSeat(s, p.Config().Recycle.MemoryGrace)
-		p.recycled.Add(RecycleMemory)
-		p.event.emit(EventWorkerRecycled, s.member.id, "", string(RecycleMemory))
+		p.recycled.Add(poolstatus.RecycleMemory)
+		p.event.emit(poolstatus.EventWorkerRecycled, s.member.id, "", string(poolstatus.RecycleMemory))
 	}
 	if rec.reload != nil || p.reconfiguring.Load() { // The new configuration may still be undone.
 		return

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // TestEventIsOneLineOfText: what isn't UTF-8 can't be sent, and would take the status
@@ -13,7 +15,7 @@ func TestEventIsOneLineOfText(t *testing.T) {
 	t.Parallel()
 	e := events{pool: "ml"}
 	for _, detail := range []string{strings.Repeat("x", maxEventDetail-1) + "é", "ValueError: a\nb\x1b[2J", "\xff"} {
-		e.emit(EventWorkerTainted, "w", "", detail)
+		e.emit(poolstatus.EventWorkerTainted, "w", "", detail)
 	}
 	for _, ev := range e.latest() {
 		if len(ev.Detail) > maxEventDetail || !utf8.ValidString(ev.Detail) || strings.ContainsFunc(ev.Detail, unicode.IsControl) {

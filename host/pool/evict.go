@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -57,7 +58,7 @@ func (p *Pool) markUnresponsive(g *Grant) {
 // startDraining has a worker take no more calls, and reports whether it did. idle is
 // closed once only unresponsive calls, or none, run on the worker.
 func (p *Pool) startDraining(m *Member) (idle <-chan struct{}, did bool) {
-	did = p.withdraw(m, WorkerDraining)
+	did = p.withdraw(m, poolstatus.WorkerDraining)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if m.drained == nil {

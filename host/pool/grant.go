@@ -6,6 +6,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/fairqueue"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -169,7 +170,7 @@ func (p *Pool) endGrant(g *Grant) {
 // A worker whose process has ended gets no call. Its calls end before its seat notices, so
 // each release checks that.
 func (p *Pool) grantWaiting(m *Member, out *replies) {
-	inService := m.state == WorkerReady || m.state == WorkerDraining
+	inService := m.state == poolstatus.WorkerReady || m.state == poolstatus.WorkerDraining
 	if !inService || m.ended() {
 		return
 	}
@@ -208,7 +209,7 @@ func (p *Pool) nextWaiter(m *Member) *waiter {
 	if m.waitsWithOldSandbox() && !m.frozen {
 		return p.nextForOldSandbox(m)
 	}
-	if m.state == WorkerDraining || (!m.takesStrangers() && !m.frozen) {
+	if m.state == poolstatus.WorkerDraining || (!m.takesStrangers() && !m.frozen) {
 		return m.popPinned()
 	}
 	if !m.available() && (!p.canPrefetch(m) || p.queue.Nested()) {
@@ -263,7 +264,7 @@ func (p *Pool) prefetchWorker() *Member {
 // If the worker dies, a prefetched call fails as a call that may have run, unless its driver can
 // prove that the call hasn't begun.
 func (p *Pool) canPrefetch(m *Member) bool {
-	return m.state == WorkerReady && !m.frozen && !m.exclusive && m.busy < m.slots+p.prefetchDepth(m) && !m.pins.Nested()
+	return m.state == poolstatus.WorkerReady && !m.frozen && !m.exclusive && m.busy < m.slots+p.prefetchDepth(m) && !m.pins.Nested()
 }
 
 // takesArrival is canPrefetch for a call that has just arrived. Such a call mustn't overtake those
@@ -276,7 +277,7 @@ func (p *Pool) takesArrival(m *Member) bool { return m.pins.Len() == 0 && p.canP
 func (p *Pool) list(m *Member) {
 	p.unlist(m)
 	switch {
-	case m.state != WorkerReady, m.frozen, !m.takesStrangers():
+	case m.state != poolstatus.WorkerReady, m.frozen, !m.takesStrangers():
 	case m.busy == 0:
 		p.idle.PushFront(&m.free)
 	case m.hasFreeSlot():

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // retireWorker ends a worker that is replaced, or not needed any more, in order: its sessions
@@ -35,7 +36,7 @@ func (p *Pool) beginHandOver(m *Member) bool {
 	if !begun {
 		return false
 	}
-	if !p.withdraw(m, WorkerDraining) {
+	if !p.withdraw(m, poolstatus.WorkerDraining) {
 		p.endHandOver(m) // it's being stopped, or drained for a fault
 		return false
 	}

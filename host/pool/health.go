@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -79,7 +80,7 @@ func (p *Pool) findWorking() (working bool, free []driver.Supervised) {
 func (p *Pool) slotUse(m *Member) (wanted, hasRoom bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if m.state != WorkerReady {
+	if m.state != poolstatus.WorkerReady {
 		return false, false
 	}
 	for l := m.running.Head; l != nil && !wanted; l = l.Next() {

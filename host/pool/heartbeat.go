@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -144,7 +145,7 @@ type load struct {
 func (p *Pool) load(m *Member) load {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return load{ready: m.state == WorkerReady, busy: m.busy, calls: m.runs.Started()}
+	return load{ready: m.state == poolstatus.WorkerReady, busy: m.busy, calls: m.runs.Started()}
 }
 
 // endHung kills a worker that hangs, and reports whether it did. If the worker has become
@@ -152,10 +153,10 @@ func (p *Pool) load(m *Member) load {
 func (p *Pool) endHung(h *heartbeat, idle bool, cause *errdefs.Error) bool {
 	m := h.member
 	cause = cause.At(errdefs.Where{Node: p.env.Node, Pool: p.name, Worker: string(m.id)})
-	if !p.withdrawIf(m, WorkerDraining, func() bool { return idle == (m.busy == 0) }) {
+	if !p.withdrawIf(m, poolstatus.WorkerDraining, func() bool { return idle == (m.busy == 0) }) {
 		return false
 	}
-	p.event.emit(EventWorkerHung, m.id, cause.Reason, cause.Message)
+	p.event.emit(poolstatus.EventWorkerHung, m.id, cause.Reason, cause.Message)
 	p.killOnce(m, h.worker, cause)
 	return true
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // Kept are the calls that a reattached worker has from earlier hosts.
@@ -59,7 +60,7 @@ func (p *Pool) CanLeaveCalls() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, m := range p.serving {
-		if m.busy > 0 && (m.state != WorkerReady || m.adopted) {
+		if m.busy > 0 && (m.state != poolstatus.WorkerReady || m.adopted) {
 			return false
 		}
 		for l := m.running.Head; l != nil; l = l.Next() {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -27,7 +28,7 @@ func (p *Pool) markReady(m *Member, worker driver.Worker) {
 		p.tools.Store(newToolset(d))
 	}
 	p.mu.Lock()
-	m.transition(WorkerReady)
+	m.transition(poolstatus.WorkerReady)
 	m.worker = worker
 	m.startedWorker.Store(&worker)
 	m.done = worker.Done()
@@ -58,7 +59,7 @@ func (p *Pool) markReady(m *Member, worker driver.Worker) {
 	out.send()
 	p.wakeReconciler()
 	p.env.ToolsChanged()
-	p.event.emit(EventWorkerReady, m.id, "", "")
+	p.event.emit(poolstatus.EventWorkerReady, m.id, "", "")
 	p.breaker.Started()
 	p.log.Debug("worker ready", "worker", m.id, "pid", d.Process.PID, "slots", m.slots)
 }
@@ -114,8 +115,8 @@ func (p *Pool) leaveRunning(m *Member) bool {
 	if leaver == nil {
 		return false
 	}
-	mayBeLeft := func() bool { return m.state == WorkerReady && (m.busy == 0 || p.leavesCalls.Load()) }
-	if !p.withdrawIf(m, WorkerStopping, mayBeLeft) {
+	mayBeLeft := func() bool { return m.state == poolstatus.WorkerReady && (m.busy == 0 || p.leavesCalls.Load()) }
+	if !p.withdrawIf(m, poolstatus.WorkerStopping, mayBeLeft) {
 		return false
 	}
 	leaver.Leave()
@@ -185,7 +186,7 @@ func (p *Pool) awaitStop(hostCtx context.Context, m *Member, worker driver.Worke
 // stop asks a worker to end, and returns once it has, or with an error after StopTimeout
 // and KillWait.
 func (p *Pool) stop(ctx context.Context, m *Member, worker driver.Worker) error {
-	p.withdraw(m, WorkerStopping)
+	p.withdraw(m, poolstatus.WorkerStopping)
 	if p.Config().Settings.PerSession {
 		p.stops <- struct{}{}
 		defer func() { <-p.stops }()
@@ -207,11 +208,11 @@ func (p *Pool) killGranted(g *Grant, cause error) {
 // killOnce kills a worker and reports whether it did. Once a worker is being stopped it
 // does nothing.
 func (p *Pool) killOnce(m *Member, worker driver.Worker, cause error) bool {
-	if !p.withdraw(m, WorkerStopping) {
+	if !p.withdraw(m, poolstatus.WorkerStopping) {
 		return false
 	}
 	p.log.Warn("worker killed", "worker", m.id, "error", cause)
-	p.event.emit(EventWorkerKilled, m.id, errdefs.ReasonOf(cause), cause.Error())
+	p.event.emit(poolstatus.EventWorkerKilled, m.id, errdefs.ReasonOf(cause), cause.Error())
 	p.countKill(m, cause)
 	worker.Kill(cause)
 	return true
@@ -226,7 +227,7 @@ func (p *Pool) noteFault(s *seat, err error) {
 
 // markDead notes that a worker's process is gone.
 func (p *Pool) markDead(m *Member) {
-	p.withdraw(m, WorkerDead)
+	p.withdraw(m, poolstatus.WorkerDead)
 	p.mu.Lock()
 	m.worker, m.successor = nil, nil
 	m.startedWorker.Store(nil)
@@ -235,22 +236,22 @@ func (p *Pool) markDead(m *Member) {
 
 // withdraw takes a worker out of service, and reports whether it did. Calls that wait for
 // this worker alone are refused at once, unless it drains and still serves them.
-func (p *Pool) withdraw(m *Member, to WorkerState) bool {
+func (p *Pool) withdraw(m *Member, to poolstatus.WorkerState) bool {
 	return p.withdrawIf(m, to, func() bool { return true })
 }
 
 // withdrawIf is withdraw under a condition, which is evaluated under the pool's mutex.
-func (p *Pool) withdrawIf(m *Member, to WorkerState, still func() bool) bool {
+func (p *Pool) withdrawIf(m *Member, to poolstatus.WorkerState, still func() bool) bool {
 	var out replies
 	done := p.withdrawLocked(m, to, still, &out)
 	out.send()
 	return done
 }
 
-func (p *Pool) withdrawLocked(m *Member, to WorkerState, still func() bool, out *replies) bool {
+func (p *Pool) withdrawLocked(m *Member, to poolstatus.WorkerState, still func() bool, out *replies) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	served := m.state == WorkerReady
+	served := m.state == poolstatus.WorkerReady
 	if !still() {
 		return false
 	}
@@ -262,15 +263,15 @@ func (p *Pool) withdrawLocked(m *Member, to WorkerState, still func() bool, out 
 		p.readySlots -= m.slots
 		p.unlist(m)
 	}
-	if to == WorkerDead {
+	if to == poolstatus.WorkerDead {
 		delete(p.serving, m.id)
 	}
-	if to == WorkerDraining && m.unresponsive == 0 {
+	if to == poolstatus.WorkerDraining && m.unresponsive == 0 {
 		p.flushParked(m, out)
 	} else {
 		p.revokeParked(m, out)
 	}
-	if to != WorkerDraining || !m.servesPinned {
+	if to != poolstatus.WorkerDraining || !m.servesPinned {
 		p.rejectPinned(m, out)
 	}
 	return true

@@ -8,37 +8,24 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/fairqueue"
 	"github.com/snakepit-go/snakepit/host/stats"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 )
 
-// WorkerState is how far a worker has come. It only ever goes forward: a dead
-// worker is replaced, never revived.
-type WorkerState string
-
-// The states of a worker.
-const (
-	WorkerStarting WorkerState = "starting" // launched; takes no calls yet
-	WorkerSpare    WorkerState = "spare"    // stands by, to take the place of another one
-	WorkerReady    WorkerState = "ready"    // takes calls
-	WorkerDraining WorkerState = "draining" // takes no more calls; its running calls may end
-	WorkerStopping WorkerState = "stopping" // is being ended; its process still lives
-	WorkerDead     WorkerState = "dead"     // its process is gone
-)
-
-// next lists the states that may follow s.
-func (s WorkerState) next() []WorkerState {
+// nextStates lists the states that may follow s.
+func nextStates(s poolstatus.WorkerState) []poolstatus.WorkerState {
 	switch s {
-	case WorkerStarting:
-		return []WorkerState{WorkerSpare, WorkerReady, WorkerDead}
-	case WorkerSpare:
-		return []WorkerState{WorkerReady, WorkerStopping, WorkerDead}
-	case WorkerReady:
-		return []WorkerState{WorkerDraining, WorkerStopping, WorkerDead}
-	case WorkerDraining:
-		return []WorkerState{WorkerStopping, WorkerDead}
-	case WorkerStopping:
-		return []WorkerState{WorkerDead}
-	case WorkerDead:
+	case poolstatus.WorkerStarting:
+		return []poolstatus.WorkerState{poolstatus.WorkerSpare, poolstatus.WorkerReady, poolstatus.WorkerDead}
+	case poolstatus.WorkerSpare:
+		return []poolstatus.WorkerState{poolstatus.WorkerReady, poolstatus.WorkerStopping, poolstatus.WorkerDead}
+	case poolstatus.WorkerReady:
+		return []poolstatus.WorkerState{poolstatus.WorkerDraining, poolstatus.WorkerStopping, poolstatus.WorkerDead}
+	case poolstatus.WorkerDraining:
+		return []poolstatus.WorkerState{poolstatus.WorkerStopping, poolstatus.WorkerDead}
+	case poolstatus.WorkerStopping:
+		return []poolstatus.WorkerState{poolstatus.WorkerDead}
+	case poolstatus.WorkerDead:
 		return nil
 	}
 	return nil
@@ -50,7 +37,7 @@ func (s WorkerState) next() []WorkerState {
 // The fields that a scheduling decision reads come first, in two cache lines, because the
 // workers of a large pool aren't in the cache.
 type Member struct {
-	state      WorkerState
+	state      poolstatus.WorkerState
 	slots      int
 	batchSlots int                        // how many of the slots only let calls gather for a batch
 	busy       int                        // running and prefetched calls
@@ -123,7 +110,7 @@ type Member struct {
 }
 
 func newMember(p *Pool, seat int, id driver.WorkerID) *Member {
-	m := &Member{id: id, pool: p, seat: seat, launched: time.Now(), state: WorkerStarting, mustStop: make(chan struct{})}
+	m := &Member{id: id, pool: p, seat: seat, launched: time.Now(), state: poolstatus.WorkerStarting, mustStop: make(chan struct{})}
 	m.free.Value = m
 	m.pathsVersion.Store(p.readPaths.version.Load())
 	return m
@@ -150,8 +137,8 @@ func (p *Pool) Hooked(m *Member, hook string) bool {
 
 // transition moves to a state and reports whether that's allowed. If it isn't, nothing
 // changes: the worker was stopped or marked dead by another goroutine first.
-func (m *Member) transition(to WorkerState) bool {
-	if !slices.Contains(m.state.next(), to) {
+func (m *Member) transition(to poolstatus.WorkerState) bool {
+	if !slices.Contains(nextStates(m.state), to) {
 		return false
 	}
 	m.state = to
@@ -164,12 +151,12 @@ func (m *Member) available() bool {
 	if m.busy >= m.slots || m.frozen {
 		return false
 	}
-	return m.state == WorkerReady || m.isHandingOver()
+	return m.state == poolstatus.WorkerReady || m.isHandingOver()
 }
 
 // isHandingOver reports whether the worker drains, but still serves the sessions whose home it is.
 func (m *Member) isHandingOver() bool {
-	return m.state == WorkerDraining && m.handsOver
+	return m.state == poolstatus.WorkerDraining && m.handsOver
 }
 
 // enter counts a call that was granted a slot or a place behind.
@@ -202,7 +189,7 @@ func (m *Member) ended() bool {
 // gone reports whether the worker will never take a call again, except for a session
 // that it still has to hand over.
 func (m *Member) gone() bool {
-	return m.state == WorkerDraining || m.state == WorkerStopping || m.state == WorkerDead
+	return m.state == poolstatus.WorkerDraining || m.state == poolstatus.WorkerStopping || m.state == poolstatus.WorkerDead
 }
 
 // servesSessions reports whether the worker takes calls of the sessions whose home it is, now

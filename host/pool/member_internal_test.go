@@ -3,17 +3,19 @@ package pool
 import (
 	"slices"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 func TestStatesOnlyGoForward(t *testing.T) {
 	t.Parallel()
-	states := []WorkerState{WorkerStarting, WorkerSpare, WorkerReady, WorkerDraining, WorkerStopping, WorkerDead}
-	legal := map[WorkerState][]WorkerState{
-		WorkerStarting: {WorkerSpare, WorkerReady, WorkerDead},
-		WorkerSpare:    {WorkerReady, WorkerStopping, WorkerDead},
-		WorkerReady:    {WorkerDraining, WorkerStopping, WorkerDead},
-		WorkerDraining: {WorkerStopping, WorkerDead},
-		WorkerStopping: {WorkerDead},
+	states := []poolstatus.WorkerState{poolstatus.WorkerStarting, poolstatus.WorkerSpare, poolstatus.WorkerReady, poolstatus.WorkerDraining, poolstatus.WorkerStopping, poolstatus.WorkerDead}
+	legal := map[poolstatus.WorkerState][]poolstatus.WorkerState{
+		poolstatus.WorkerStarting: {poolstatus.WorkerSpare, poolstatus.WorkerReady, poolstatus.WorkerDead},
+		poolstatus.WorkerSpare:    {poolstatus.WorkerReady, poolstatus.WorkerStopping, poolstatus.WorkerDead},
+		poolstatus.WorkerReady:    {poolstatus.WorkerDraining, poolstatus.WorkerStopping, poolstatus.WorkerDead},
+		poolstatus.WorkerDraining: {poolstatus.WorkerStopping, poolstatus.WorkerDead},
+		poolstatus.WorkerStopping: {poolstatus.WorkerDead},
 	}
 	for _, from := range states {
 		for _, to := range states {

@@ -3,6 +3,8 @@ package pool
 import (
 	"slices"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 func (m *Member) hasOldSandbox() bool {
@@ -45,7 +47,7 @@ func (p *Pool) outdateSandboxes(version uint64) {
 func (p *Pool) sinceRenewal() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	isStarting := func(m *Member) bool { return m.state == WorkerStarting || m.hasFailedToStart() }
+	isStarting := func(m *Member) bool { return m.state == poolstatus.WorkerStarting || m.hasFailedToStart() }
 	if p.readPaths.isRenewing && !p.isClosed() && p.startErr == nil && slices.ContainsFunc(p.members, isStarting) {
 		return 0
 	}
@@ -65,7 +67,7 @@ func (m *Member) giveUpForSandbox() (isNews bool) {
 
 // waitsWithOldSandbox reports whether m is unclaimed, and too old for calls that come now. The pool's mutex is held.
 func (m *Member) waitsWithOldSandbox() bool {
-	return m.isOld && m.state == WorkerReady && m.claim == nil && !m.withheld && !m.retiring
+	return m.isOld && m.state == poolstatus.WorkerReady && m.claim == nil && !m.withheld && !m.retiring
 }
 
 // waitsWithOldSandbox reports that of the seat's worker. The pool's mutex is held.

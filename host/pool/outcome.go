@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -84,7 +85,7 @@ func (p *Pool) CheckException(m *Member, e *errdefs.Error) {
 		return // it's being stopped already
 	}
 	p.log.Warn("worker tainted", "worker", m.id, "matched", t, "error", e)
-	p.event.emit(EventWorkerTainted, m.id, e.Reason, t+" matched "+e.Exception.Type+": "+e.Exception.Message)
+	p.event.emit(poolstatus.EventWorkerTainted, m.id, e.Reason, t+" matched "+e.Exception.Type+": "+e.Exception.Message)
 }
 
 // NoteCrash takes the worker of a call that failed with err out of service if it has

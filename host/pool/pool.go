@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/fairqueue"
 	"github.com/snakepit-go/snakepit/host/stats"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -38,7 +39,7 @@ type Pool struct {
 	toolCalls stats.Tools
 	checks    singleflight.Group // of Check
 	stops     chan struct{}      // has an element for each session's worker that is being stopped
-	recycled  stats.Counters[RecycleCause]
+	recycled  stats.Counters[poolstatus.RecycleCause]
 	event     events
 	readPaths readPaths
 	arrived   atomic.Uint64 // counts the calls that have waited for any worker
@@ -85,7 +86,7 @@ type Pool struct {
 type Env struct {
 	Node string // names the host in errors and status
 	Log  hclog.Logger
-	Tell func(Event) // is called with each event, and doesn't block; may be nil
+	Tell func(poolstatus.Event) // is called with each event, and doesn't block; may be nil
 	// LeaseLost reports whether the node has lost its lease: its workers are frozen
 	// then, and later killed. Nil: the node needs no lease.
 	LeaseLost func() bool
@@ -125,7 +126,7 @@ func New(cfg Config, host Env) *Pool {
 		epoch:    time.Now().Add(-time.Nanosecond),
 		env:      host,
 		calls:    stats.NewCalls(),
-		recycled: stats.NewCounters(RecycleAge, RecycleCalls, RecycleMemory, RecycleReload),
+		recycled: stats.NewCounters(poolstatus.RecycleAge, poolstatus.RecycleCalls, poolstatus.RecycleMemory, poolstatus.RecycleReload),
 		event:    events{pool: cfg.Name, tell: host.Tell},
 		log:      host.Log.With("pool", cfg.Name),
 		sizing:   newSizing(),
@@ -201,6 +202,6 @@ func (p *Pool) TellIfFull(err error) {
 		return
 	}
 	if p.queueFullTold.CompareAndSwap(last, max(now, 1)) {
-		p.event.emit(EventQueueFull, "", errdefs.QueueFull, err.Error())
+		p.event.emit(poolstatus.EventQueueFull, "", errdefs.QueueFull, err.Error())
 	}
 }

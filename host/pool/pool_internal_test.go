@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/fairqueue"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -101,12 +102,12 @@ func (m *poolModel) call(rt *rapid.T) {
 func (m *poolModel) ring(t *Ticket, at Placement) bool {
 	slots, stuck := 0, 0
 	for _, y := range m.members {
-		if y.state == WorkerReady && (at.Strict == "" || y == at.Home) {
+		if y.state == poolstatus.WorkerReady && (at.Strict == "" || y == at.Home) {
 			slots += y.slots
 		}
 	}
 	for _, g := range m.grants {
-		if at.Strict != "" && g.member != at.Home || g.member.state != WorkerReady {
+		if at.Strict != "" && g.member != at.Home || g.member.state != poolstatus.WorkerReady {
 			continue
 		}
 		waits := t != nil && descends(t.line, g)
@@ -215,7 +216,7 @@ func (m *poolModel) abandon(rt *rapid.T) {
 func (m *poolModel) arrive(rt *rapid.T) {
 	seat := slices.IndexFunc([]int{0, 1, 2}, func(n int) bool {
 		i, taken := m.p.indexOf(n)
-		return !taken || m.p.members[i].state == WorkerStopping || m.p.members[i].state == WorkerDead
+		return !taken || m.p.members[i].state == poolstatus.WorkerStopping || m.p.members[i].state == poolstatus.WorkerDead
 	})
 	if seat < 0 {
 		rt.Skip("every seat is taken")
@@ -230,7 +231,7 @@ func (m *poolModel) arrive(rt *rapid.T) {
 func (m *poolModel) living(rt *rapid.T) *Member {
 	var all []*Member
 	for _, x := range m.members {
-		if x.state == WorkerReady {
+		if x.state == poolstatus.WorkerReady {
 			all = append(all, x)
 		}
 	}
@@ -250,7 +251,7 @@ func (m *poolModel) die(rt *rapid.T) {
 
 func (m *poolModel) withdraw(rt *rapid.T) {
 	x := m.living(rt)
-	m.p.withdraw(x, rapid.SampledFrom([]WorkerState{WorkerStopping, WorkerDraining}).Draw(rt, "to"))
+	m.p.withdraw(x, rapid.SampledFrom([]poolstatus.WorkerState{poolstatus.WorkerStopping, poolstatus.WorkerDraining}).Draw(rt, "to"))
 	if rapid.Bool().Draw(rt, "dead") {
 		m.p.markDead(x)
 	}
@@ -283,7 +284,7 @@ func (m *poolModel) check(rt *rapid.T) {
 	}
 	slots := 0
 	for _, x := range m.members {
-		if x.state == WorkerReady {
+		if x.state == poolstatus.WorkerReady {
 			slots += x.slots
 		}
 	}
@@ -311,7 +312,7 @@ func (m *poolModel) checkMember(rt *rapid.T, x *Member, busy int) {
 	if alive && waits {
 		rt.Fatalf("a call waits beside a free slot of worker %s", x.id)
 	}
-	if x.gone() && x.pins.Len() > 0 && (x.state != WorkerDraining || x.busy < x.slots && !x.ended()) {
+	if x.gone() && x.pins.Len() > 0 && (x.state != poolstatus.WorkerDraining || x.busy < x.slots && !x.ended()) {
 		rt.Fatalf("a call waits for worker %s, which is %s", x.id, x.state)
 	}
 }
@@ -354,7 +355,7 @@ func (m *poolModel) finish() {
 	}
 	alive := 0
 	for _, x := range m.members {
-		if x.state == WorkerReady && !x.ended() {
+		if x.state == poolstatus.WorkerReady && !x.ended() {
 			alive += x.slots
 		}
 	}

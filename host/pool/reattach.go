@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // SeatReattached seats a worker of an earlier host, as starting, and reports whether there
@@ -42,7 +43,7 @@ func (p *Pool) reattach(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) 
 	worker, err := rt.launcher.Reattach(seatCtx, p.spec(m), p.toolServer(rt, m))
 	if err != nil {
 		p.logNotReattached(m, err)
-		p.withdraw(m, WorkerDead)
+		p.withdraw(m, poolstatus.WorkerDead)
 		p.mu.Lock()
 		changed := p.renewChanged()
 		p.mu.Unlock()

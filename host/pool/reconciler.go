@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/throttle"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -241,7 +242,7 @@ func (rec *reconciler) removalOrder() []*seat {
 // value is what a seat is worth, the weightiest part first; the pool's mutex is held.
 func (s *seat) value() []int {
 	m := s.member
-	if m == nil || m.state != WorkerReady {
+	if m == nil || m.state != poolstatus.WorkerReady {
 		return []int{0}
 	}
 	return []int{1, m.sessions, m.busy}

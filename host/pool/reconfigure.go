@@ -4,6 +4,8 @@ import (
 	"context"
 	"reflect"
 	"slices"
+
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // Change is the outcome of a pool's new configuration.
@@ -132,8 +134,8 @@ func (rec *reconciler) configure(cfg *Config) {
 	out.send()
 	switch {
 	case by > 0:
-		p.resize(by, EventPoolGrown)
+		p.resize(by, poolstatus.EventPoolGrown)
 	case by < 0:
-		p.resize(by, EventPoolShrunk)
+		p.resize(by, poolstatus.EventPoolShrunk)
 	}
 }

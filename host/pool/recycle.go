@@ -7,6 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/throttle"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 const (
@@ -17,18 +18,6 @@ const (
 	// took: reading takes at most 1 % of a CPU, however many workers there are.
 	memoryRest  = 100
 	pinnedEvery = 5 * time.Second // how often a worker is checked that is due, but is kept by strict sessions
-)
-
-// RecycleCause is why a worker was replaced although nothing was wrong with it. The
-// constants below are the only causes.
-type RecycleCause string
-
-// The causes.
-const (
-	RecycleAge    RecycleCause = "age"
-	RecycleCalls  RecycleCause = "calls"
-	RecycleMemory RecycleCause = "memory"
-	RecycleReload RecycleCause = "reload"
 )
 
 // age is when a worker is due for recycling; the pool's mutex guards it.
@@ -81,7 +70,7 @@ func (rec *reconciler) recycle(ctx context.Context, now time.Time, next *alarm) 
 		if room <= 0 {
 			return // the next worker's turn comes when a replacement has ended
 		}
-		if len(staying) > 0 && w.why != RecycleMemory { // Otherwise workers that stay would pile up.
+		if len(staying) > 0 && w.why != poolstatus.RecycleMemory { // Otherwise workers that stay would pile up.
 			next.before(now.Add(pinnedEvery))
 			continue
 		}
@@ -94,7 +83,7 @@ func (rec *reconciler) recycle(ctx context.Context, now time.Time, next *alarm) 
 type dueWorker struct {
 	seat  *seat
 	id    driver.WorkerID
-	why   RecycleCause
+	why   poolstatus.RecycleCause
 	grace time.Duration // how long its calls may go on once another worker is ready
 }
 
@@ -105,7 +94,7 @@ func (rec *reconciler) dueForRecycle(r Recycle, now time.Time, next *alarm) (lis
 	defer p.mu.Unlock()
 	for _, s := range rec.seats {
 		m := s.member
-		if m == nil || m.state != WorkerReady || rec.isBeingReplaced(s) {
+		if m == nil || m.state != poolstatus.WorkerReady || rec.isBeingReplaced(s) {
 			continue
 		}
 		if why, grace := m.recycleCause(r, now, next); why != "" {
@@ -119,19 +108,19 @@ func (rec *reconciler) dueForRecycle(r Recycle, now time.Time, next *alarm) (lis
 // would be lost stays until the session has ended, or twice MaxAge is reached.
 //
 // No session keeps a worker that is above MaxMemory. If the machine runs out of memory, all sessions are lost.
-func (m *Member) recycleCause(r Recycle, now time.Time, next *alarm) (why RecycleCause, grace time.Duration) {
+func (m *Member) recycleCause(r Recycle, now time.Time, next *alarm) (why poolstatus.RecycleCause, grace time.Duration) {
 	old := !m.age.ends.IsZero() && !now.Before(m.age.ends)
 	spared := m.pinned() > 0 && (m.age.limit.IsZero() || now.Before(m.age.limit))
 	switch {
 	case m.age.memoryExceeded:
-		return RecycleMemory, r.MemoryGrace
+		return poolstatus.RecycleMemory, r.MemoryGrace
 	case (old || m.age.callsExceeded) && spared:
 		next.before(now.Add(pinnedEvery))
 		return "", 0
 	case old:
-		return RecycleAge, drainBound
+		return poolstatus.RecycleAge, drainBound
 	case m.age.callsExceeded:
-		return RecycleCalls, drainBound
+		return poolstatus.RecycleCalls, drainBound
 	case !m.age.ends.IsZero():
 		next.before(m.age.ends)
 	}
@@ -141,11 +130,11 @@ func (m *Member) recycleCause(r Recycle, now time.Time, next *alarm) (why Recycl
 func (rec *reconciler) recycleWorker(ctx context.Context, w dueWorker) {
 	p := rec.pool
 	rec.replace(ctx, &replacement{
-		old: w.seat, grace: w.grace, mayStay: w.why != RecycleMemory,
+		old: w.seat, grace: w.grace, mayStay: w.why != poolstatus.RecycleMemory,
 		onTakeover: func() {
 			rec.recycling.backoff = throttle.Backoff{}
 			p.recycled.Add(w.why)
-			p.event.emit(EventWorkerRecycled, w.id, "", string(w.why))
+			p.event.emit(poolstatus.EventWorkerRecycled, w.id, "", string(w.why))
 			p.log.Debug("worker recycled", "worker", w.id, "because", w.why)
 		},
 		onEnd: func(err error) {
@@ -186,7 +175,7 @@ func (p *Pool) weighers() map[*Member]driver.Supervised {
 	defer p.mu.Unlock()
 	all := map[*Member]driver.Supervised{}
 	for _, m := range p.members {
-		if w := m.started(); w != nil && m.state == WorkerReady {
+		if w := m.started(); w != nil && m.state == poolstatus.WorkerReady {
 			all[m] = w
 		}
 	}

@@ -6,27 +6,18 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
-
-// ReloadProgress is how far a pool's reload has come.
-type ReloadProgress struct {
-	Pool     string
-	Total    int             // workers to replace
-	Replaced int             // how many of them have a replacement in service
-	Worker   driver.WorkerID // the latest that was replaced; empty: none yet
-	// Warning names the sessions that have lost calls with their workers, or the stored jobs that no longer fit. Only a pool's last step has one.
-	Warning string
-}
 
 // reload is a rolling reload that is under way. Only the reconciler touches it.
 type reload struct {
 	todo     []*seat
 	underway int
 	isUndone bool // if it ends early, the former command comes back, and that must not wait for old calls
-	progress ReloadProgress
-	steps    chan ReloadProgress // has room for all steps; closed at the end
-	err      error               // why it ended early; read by others once steps is closed
+	progress poolstatus.ReloadProgress
+	steps    chan poolstatus.ReloadProgress // has room for all steps; closed at the end
+	err      error                          // why it ended early; read by others once steps is closed
 }
 
 // Reload replaces every worker of the pool, at most a quarter at once, and calls tell with
@@ -35,11 +26,11 @@ type reload struct {
 //
 // If a fresh worker can't start, or ctx ends, the reload stops there: replaced workers
 // stay replaced, and the others serve on.
-func (p *Pool) Reload(ctx context.Context, stopped <-chan struct{}, tell func(ReloadProgress)) error {
+func (p *Pool) Reload(ctx context.Context, stopped <-chan struct{}, tell func(poolstatus.ReloadProgress)) error {
 	return p.runReload(ctx, stopped, &reload{}, tell)
 }
 
-func (p *Pool) runReload(ctx context.Context, stopped <-chan struct{}, r *reload, tell func(ReloadProgress)) error {
+func (p *Pool) runReload(ctx context.Context, stopped <-chan struct{}, r *reload, tell func(poolstatus.ReloadProgress)) error {
 	select {
 	case p.reloading <- struct{}{}:
 		defer func() { <-p.reloading }()
@@ -78,8 +69,8 @@ func (rec *reconciler) beginReload(r *reload) {
 	rec.takeClaimed()
 	rec.retireAdopted()
 	r.todo = slices.Clone(rec.seats)
-	r.steps = make(chan ReloadProgress, len(r.todo)+1)
-	r.progress = ReloadProgress{Pool: rec.pool.name, Total: len(r.todo)}
+	r.steps = make(chan poolstatus.ReloadProgress, len(r.todo)+1)
+	r.progress = poolstatus.ReloadProgress{Pool: rec.pool.name, Total: len(r.todo)}
 	r.steps <- r.progress
 	rec.reload = r
 }
@@ -146,7 +137,7 @@ func (rec *reconciler) replaceOutdated(ctx context.Context, r *reload, s *seat) 
 	rec.replace(ctx, &replacement{
 		old: s, grace: drainBound, mayStay: true,
 		onTakeover: func() {
-			rec.pool.recycled.Add(RecycleReload)
+			rec.pool.recycled.Add(poolstatus.RecycleReload)
 			r.progress.Replaced++
 			r.progress.Worker = old
 			r.steps <- r.progress
@@ -176,11 +167,11 @@ func (rec *reconciler) report(r *reload) {
 			done += fmt.Sprintf("; %d sessions keep their own workers, with the code that those have", len(rec.claimed))
 			p.log.Warn("sessions keep their own workers through a reload, with the old code", "sessions", len(rec.claimed))
 		}
-		p.event.emit(EventPoolReloaded, "", "", done)
+		p.event.emit(poolstatus.EventPoolReloaded, "", "", done)
 		p.log.Info("pool reloaded", "workers", r.progress.Replaced)
 		return
 	}
-	p.event.emit(EventReloadFailed, "", errdefs.ReasonOf(r.err), done+": "+r.err.Error())
+	p.event.emit(poolstatus.EventReloadFailed, "", errdefs.ReasonOf(r.err), done+": "+r.err.Error())
 	p.log.Error("reload ended early; the other workers serve on", "replaced", r.progress.Replaced, "of", r.progress.Total, "error", r.err)
 }
 

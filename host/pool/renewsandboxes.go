@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // sandboxRest lets a pool get ready, and spares it endless starts, while a path is replaced again and again.
@@ -104,7 +106,7 @@ func (rec *reconciler) seatsToRenew(now time.Time, next *alarm) (ending, aside [
 func (rec *reconciler) roomForLeaving() int {
 	room := max(rec.pool.want, 1)
 	for _, m := range rec.pool.members {
-		if m.state == WorkerDraining && m.claim == nil {
+		if m.state == poolstatus.WorkerDraining && m.claim == nil {
 			room--
 		}
 	}
@@ -118,12 +120,12 @@ func (rec *reconciler) roomForLeaving() int {
 
 // isTimeToRenew reports whether a call waits, or all seats have had their workers for sandboxRest. The pool's mutex is held.
 func (rec *reconciler) isTimeToRenew(now time.Time, next *alarm) bool {
-	awaitsNextHome := func(m *Member) bool { return m.isGivenUp && m.state == WorkerReady }
+	awaitsNextHome := func(m *Member) bool { return m.isGivenUp && m.state == poolstatus.WorkerReady }
 	if rec.pool.arrivals.Head != nil || slices.ContainsFunc(rec.pool.members, awaitsNextHome) {
 		return true
 	}
 	for _, s := range rec.seats {
-		if s.member == nil || s.member.state != WorkerReady {
+		if s.member == nil || s.member.state != poolstatus.WorkerReady {
 			return false
 		}
 		if rested := s.member.age.since.Add(sandboxRest); now.Before(rested) {
@@ -148,7 +150,9 @@ func (rec *reconciler) seatsToRetry() []*seat {
 	})
 }
 
-func (m *Member) hasFailedToStart() bool { return m.state == WorkerDead && m.age.since.IsZero() }
+func (m *Member) hasFailedToStart() bool {
+	return m.state == poolstatus.WorkerDead && m.age.since.IsZero()
+}
 
 // seatsWhere filters seats by their workers, under the pool's mutex.
 func (p *Pool) seatsWhere(seats []*seat, holds func(*Member) bool) []*seat {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // replacement replaces a worker that is in service. A second seat is opened; once its
@@ -52,7 +54,7 @@ func (rec *reconciler) updateReplacement(r *replacement) (over bool, err error) 
 	p := rec.pool
 	p.mu.Lock()
 	fresh := r.fresh.member
-	arrived := fresh != nil && (fresh.state == WorkerReady || fresh.claim != nil)
+	arrived := fresh != nil && (fresh.state == poolstatus.WorkerReady || fresh.claim != nil)
 	wantsSwap := fresh != nil && fresh.isSwapped
 	staysWithSession := (r.old.isClaimed && !r.old.retired) || (r.old.member != nil && r.old.member.stay.hasBegun)
 	fault, gone := r.fresh.fault, r.old.vacant || staysWithSession

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -13,7 +14,7 @@ func (p *Pool) Find(id driver.WorkerID) *Member {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, m := range p.members {
-		if m.id == id && m.state != WorkerDead {
+		if m.id == id && m.state != poolstatus.WorkerDead {
 			return m
 		}
 	}
@@ -88,5 +89,5 @@ func (rec *reconciler) replaceWorker(ctx context.Context, m *Member, over chan<-
 func (rec *reconciler) isReady(m *Member) bool {
 	rec.pool.mu.Lock()
 	defer rec.pool.mu.Unlock()
-	return m.state == WorkerReady
+	return m.state == poolstatus.WorkerReady
 }

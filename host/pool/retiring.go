@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // retiringWait is how long a retiring worker stays once it's ready, for callers that ask for the results
@@ -37,7 +38,7 @@ func (p *Pool) SeatSurplus(id driver.WorkerID, sessionsComeLater bool) {
 
 // isSurplusDue reports whether a worker of SeatSurplus is to be retired now. The pool's mutex is held.
 func (m *Member) isSurplusDue(now time.Time, lacksLease bool, next *alarm) bool {
-	if m.state != WorkerReady {
+	if m.state != poolstatus.WorkerReady {
 		return false
 	}
 	if lacksLease { // Neither are its sessions known, nor could their hooks run.

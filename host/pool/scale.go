@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // windows is how many parts IdleAfter has. A pool shrinks one part late at most.
@@ -41,7 +43,7 @@ func (rec *reconciler) autoscale(now time.Time, next *alarm) {
 		return // the reconciler is woken when a seat gets its worker
 	}
 	if n := rec.growth(s, now, next); n > 0 {
-		rec.pool.resize(n, EventPoolGrown)
+		rec.pool.resize(n, poolstatus.EventPoolGrown)
 		rec.load.settling = true
 		return
 	}
@@ -148,7 +150,7 @@ func (rec *reconciler) shrink(s Scale, now time.Time, next *alarm) {
 	if len(idle) == 0 {
 		return
 	}
-	p.resize(-len(idle), EventPoolShrunk)
+	p.resize(-len(idle), poolstatus.EventPoolShrunk)
 	for _, unused := range idle {
 		rec.retire(unused)
 	}
@@ -182,7 +184,7 @@ func (rec *reconciler) idle(keep int) (idle []*seat) {
 	defer p.mu.Unlock()
 	for _, s := range list {
 		m := s.member
-		unused := m != nil && m.state == WorkerReady && m.busy == 0 && m.sessions == 0
+		unused := m != nil && m.state == poolstatus.WorkerReady && m.busy == 0 && m.sessions == 0
 		if len(idle) < surplus && unused && !rec.isBeingReplaced(s) {
 			idle = append(idle, s)
 		}
@@ -191,7 +193,7 @@ func (rec *reconciler) idle(keep int) (idle []*seat) {
 }
 
 // resize changes how many workers the pool wants.
-func (p *Pool) resize(by int, kind EventKind) {
+func (p *Pool) resize(by int, kind poolstatus.EventKind) {
 	p.mu.Lock()
 	was := p.want
 	p.want += by
@@ -218,7 +220,7 @@ func (p *Pool) startingFromZero() bool {
 	if p.isClosed() || p.ready != 0 || p.startErr != nil {
 		return false
 	}
-	return p.want == 0 || slices.ContainsFunc(p.members, func(m *Member) bool { return m.state == WorkerStarting })
+	return p.want == 0 || slices.ContainsFunc(p.members, func(m *Member) bool { return m.state == poolstatus.WorkerStarting })
 }
 
 // atFirst is the number of workers that a pool begins with. A pool with a minimum of zero

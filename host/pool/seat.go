@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/procrecords"
 	"github.com/snakepit-go/snakepit/host/throttle"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -254,10 +255,10 @@ func (p *Pool) startFailed(seatCtx context.Context, s *seat, m *Member, err erro
 	if !cut {
 		err = p.asStartFailed(m, err)
 		p.log.Error("worker could not start", "worker", m.id, "error", err)
-		p.event.emit(EventStartFailed, m.id, errdefs.ReasonOf(err), err.Error())
+		p.event.emit(poolstatus.EventStartFailed, m.id, errdefs.ReasonOf(err), err.Error())
 	}
 	p.mu.Lock()
-	m.transition(WorkerDead)
+	m.transition(poolstatus.WorkerDead)
 	if !cut {
 		p.startErr, s.fault = err, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/throttle"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -95,7 +96,7 @@ func (p *Pool) keepSpare(hostCtx, ctx context.Context, s *spare, rt *Runtime) er
 	worker, err := p.launchSpare(ctx, s, rt)
 	if err != nil {
 		if ctx.Err() == nil {
-			p.spareFailed(s, EventStartFailed, p.asStartFailed(s.member, err))
+			p.spareFailed(s, poolstatus.EventStartFailed, p.asStartFailed(s.member, err))
 		}
 		return nil
 	}
@@ -104,12 +105,12 @@ func (p *Pool) keepSpare(hostCtx, ctx context.Context, s *spare, rt *Runtime) er
 	p.log.Debug("spare worker ready", "worker", s.member.id, "pid", process.PID)
 	p.offerSpare(s, worker)
 	err = p.watchSpare(ctx, s)
-	stillSpare := func() bool { return s.member.state == WorkerSpare && !IsDone(s.taken) }
-	if !p.withdrawIf(s.member, WorkerStopping, stillSpare) {
+	stillSpare := func() bool { return s.member.state == poolstatus.WorkerSpare && !IsDone(s.taken) }
+	if !p.withdrawIf(s.member, poolstatus.WorkerStopping, stillSpare) {
 		return nil // its seat answers for it from now on
 	}
 	if err != nil {
-		p.spareFailed(s, EventWorkerDied, err)
+		p.spareFailed(s, poolstatus.EventWorkerDied, err)
 	}
 	if err := p.awaitStop(hostCtx, s.member, worker); err != nil {
 		return err
@@ -137,7 +138,7 @@ func (p *Pool) offerSpare(s *spare, worker driver.Worker) {
 	s.member.startedWorker.Store(&worker)
 	s.member.process = d.Process
 	s.member.slots = min(max(d.Slots, 1), maxSlots)
-	s.member.transition(WorkerSpare)
+	s.member.transition(poolstatus.WorkerSpare)
 }
 
 // takeSpare gives a seat a spare worker; nil: there is none. The pool no longer lists it then.
@@ -145,7 +146,7 @@ func (p *Pool) takeSpare(seat int) *spare {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	i := slices.IndexFunc(p.spares, func(s *spare) bool {
-		return s.member.state == WorkerSpare && !IsDone(s.worker.Done()) && p.isCurrent(s)
+		return s.member.state == poolstatus.WorkerSpare && !IsDone(s.worker.Done()) && p.isCurrent(s)
 	})
 	if i < 0 {
 		return nil
@@ -205,7 +206,7 @@ func (p *Pool) answers(ctx context.Context, m *Member, within time.Duration) boo
 }
 
 // spareFailed has the reconciler wait before it starts the next spare worker.
-func (p *Pool) spareFailed(s *spare, what EventKind, err error) {
+func (p *Pool) spareFailed(s *spare, what poolstatus.EventKind, err error) {
 	p.log.Error("spare worker failed", "worker", s.member.id, "error", err)
 	p.event.emit(what, s.member.id, errdefs.ReasonOf(err), "spare worker: "+err.Error())
 	p.mu.Lock()

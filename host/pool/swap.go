@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -103,7 +104,7 @@ func (p *Pool) sinceSwap() time.Duration {
 	defer p.mu.Unlock()
 	since := time.Duration(math.MaxInt64)
 	for _, m := range p.members {
-		if m.isSwapped && m.state == WorkerStarting {
+		if m.isSwapped && m.state == poolstatus.WorkerStarting {
 			return 0
 		}
 		if m.isSwapped {

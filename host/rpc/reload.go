@@ -8,7 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -22,7 +22,7 @@ func (a *api) Reload(req *snakepitv1.ReloadRequest, stream grpc.ServerStreamingS
 		reload = a.engine.Reload
 	}
 	var unsent error
-	err := reload(ctx, req.GetPool(), host.ReloadOptions{Progress: func(p pool.ReloadProgress) {
+	err := reload(ctx, req.GetPool(), host.ReloadOptions{Progress: func(p poolstatus.ReloadProgress) {
 		if unsent != nil {
 			return
 		}
@@ -34,7 +34,7 @@ func (a *api) Reload(req *snakepitv1.ReloadRequest, stream grpc.ServerStreamingS
 	return cmp.Or(unsent, err)
 }
 
-func reloadResponseOf(p pool.ReloadProgress) *snakepitv1.ReloadResponse {
+func reloadResponseOf(p poolstatus.ReloadProgress) *snakepitv1.ReloadResponse {
 	return &snakepitv1.ReloadResponse{Pool: p.Pool, Total: count(p.Total), Replaced: count(p.Replaced), Worker: string(p.Worker), Warning: p.Warning}
 }
 

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/stats"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -47,7 +47,7 @@ func (a *api) Status(ctx context.Context, _ *snakepitv1.StatusRequest) (*snakepi
 	return statusFor(access.Of(ctx), resp), nil
 }
 
-func poolOf(p pool.Status, overrides map[string]string) *snakepitv1.PoolStatus {
+func poolOf(p poolstatus.Pool, overrides map[string]string) *snakepitv1.PoolStatus {
 	w := &snakepitv1.PoolStatus{
 		Name: p.Name, Adapter: p.Adapter, Size: count(p.Size), MinSize: count(p.MinSize), MaxSize: count(p.MaxSize),
 		Ready: count(p.Ready), Starting: count(p.Starting), Draining: count(p.Draining), Spare: count(p.Spare),
@@ -85,7 +85,7 @@ func (a *api) ListWorkers(_ context.Context, req *snakepitv1.ListWorkersRequest)
 	return resp, nil
 }
 
-func workerOf(w pool.WorkerStatus) *snakepitv1.WorkerStatus {
+func workerOf(w poolstatus.Worker) *snakepitv1.WorkerStatus {
 	return &snakepitv1.WorkerStatus{
 		Id: string(w.ID), Pool: w.Pool, Node: w.Node, State: string(w.State), Calls: w.Calls, RssBytes: w.RSS,
 		Pid: int32(w.Process.PID), Slots: count(w.Slots), Busy: count(w.Busy), SessionCount: count(w.Sessions), //nolint:gosec // a pid is an int32

@@ -7,10 +7,9 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/snakepit-go/snakepit/host/breaker"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/stats"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -21,14 +20,14 @@ func times() stats.Histogram {
 	}
 }
 
-func fullPool(at time.Time) pool.Status {
-	return pool.Status{
+func fullPool(at time.Time) poolstatus.Pool {
+	return poolstatus.Pool{
 		Name: "p", Adapter: "a", Size: 4, MinSize: 2, MaxSize: 9, Ready: 3, Starting: 1, Spare: 10, Draining: 5, Busy: 6, Slots: 12, Queued: 7,
 		Received: 20, Open: 8, Calls: 15, OK: 11, Errors: map[errdefs.Reason]uint64{errdefs.QueueFull: 1}, Rejected: 1, Retried: 2,
 		QueueTime: times(), RunTime: times(), BytesIn: 100, BytesOut: 200, Replaced: 3,
-		Recycled: map[pool.RecycleCause]uint64{pool.RecycleAge: 2},
-		Breaker:  breaker.Status{State: breaker.Open, Failures: 5, RetryAt: at}, Sandbox: "landlock", LastStartError: "no torch",
-		Events: []pool.Event{{Kind: pool.EventWorkerDied, At: at, Pool: "p", Worker: "w", Reason: errdefs.WorkerCrashed, Detail: "SIGSEGV"}},
+		Recycled: map[poolstatus.RecycleCause]uint64{poolstatus.RecycleAge: 2},
+		Breaker:  poolstatus.Breaker{State: poolstatus.BreakerOpen, Failures: 5, RetryAt: at}, Sandbox: "landlock", LastStartError: "no torch",
+		Events: []poolstatus.Event{{Kind: poolstatus.EventWorkerDied, At: at, Pool: "p", Worker: "w", Reason: errdefs.WorkerCrashed, Detail: "SIGSEGV"}},
 	}
 }
 
@@ -70,7 +69,7 @@ func TestHistogramTravelsInMicroseconds(t *testing.T) {
 func TestWorkerStatusKeepsEveryField(t *testing.T) {
 	t.Parallel()
 	started := time.Unix(1, 2)
-	got := workerOf(pool.WorkerStatus{
+	got := workerOf(poolstatus.Worker{
 		ID: "w", Pool: "p", Node: "n", Process: driver.Process{PID: 7}, State: "ready", Slots: 2, Busy: 1, Calls: 9, Sessions: 3, RSS: 4, StartedAt: started,
 		Errors: 5, LastError: errdefs.Deadline, RunTime: 6 * time.Microsecond, Devices: []string{"0"},
 		Runtime: "cpython", SDK: "1", Executable: "python", NotForked: "a thread", Sandbox: "landlock", BufferScope: "here",

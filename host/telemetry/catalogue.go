@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/members"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // Type is a metric's type in Prometheus.
@@ -68,17 +68,17 @@ func callMetrics() []Metric {
 		{
 			Name: "snakepit_calls_open", Type: Gauge, Unit: "{call}", Labels: []string{"pool"},
 			Help: "Calls without an answer yet.",
-			read: ofPools(func(p *pool.Status) uint64 { return p.Open }),
+			read: ofPools(func(p *poolstatus.Pool) uint64 { return p.Open }),
 		},
 		{
 			Name: "snakepit_calls_queued", Type: Gauge, Unit: "{call}", Labels: []string{"pool"},
 			Help: "Calls that wait for a slot.",
-			read: ofPools(func(p *pool.Status) int { return p.Queued }),
+			read: ofPools(func(p *poolstatus.Pool) int { return p.Queued }),
 		},
 		{
 			Name: "snakepit_call_retries_total", Type: Counter, Unit: "{call}", Labels: []string{"pool"},
 			Help: "Further attempts of calls, after their first start on a worker.",
-			read: ofPools(func(p *pool.Status) uint64 { return p.Retried }),
+			read: ofPools(func(p *poolstatus.Pool) uint64 { return p.Retried }),
 		},
 		{
 			Name: "snakepit_calls_refused_total", Type: Counter, Unit: "{call}", Labels: []string{"reason"},
@@ -103,7 +103,7 @@ func poolMetrics() []Metric {
 		{
 			Name: "snakepit_pool_size", Type: Gauge, Unit: "{worker}", Labels: []string{"pool"},
 			Help: "Workers that the pool should have.",
-			read: ofPools(func(p *pool.Status) int { return p.Size }),
+			read: ofPools(func(p *poolstatus.Pool) int { return p.Size }),
 		},
 		{
 			Name: "snakepit_workers", Type: Gauge, Unit: "{worker}", Labels: []string{"pool", "state"},
@@ -113,12 +113,12 @@ func poolMetrics() []Metric {
 		{
 			Name: "snakepit_slots", Type: Gauge, Unit: "{slot}", Labels: []string{"pool"},
 			Help: "Calls that the ready workers can run at once.",
-			read: ofPools(func(p *pool.Status) int { return p.Slots }),
+			read: ofPools(func(p *poolstatus.Pool) int { return p.Slots }),
 		},
 		{
 			Name: "snakepit_slots_busy", Type: Gauge, Unit: "{slot}", Labels: []string{"pool"},
 			Help: "Slots that run a call.",
-			read: ofPools(func(p *pool.Status) int { return p.Busy }),
+			read: ofPools(func(p *poolstatus.Pool) int { return p.Busy }),
 		},
 		{
 			Name: "snakepit_worker_replacements_total", Type: Counter, Unit: "{worker}", Labels: []string{"pool", "cause"},
@@ -138,7 +138,7 @@ func poolMetrics() []Metric {
 		{
 			Name: "snakepit_breaker_open", Type: Gauge, Unit: "", Labels: []string{"pool"},
 			Help: "1 while the circuit breaker refuses all calls.",
-			read: ofPools(func(p *pool.Status) int { return flag(time.Now().Before(p.Breaker.RetryAt)) }),
+			read: ofPools(func(p *poolstatus.Pool) int { return flag(time.Now().Before(p.Breaker.RetryAt)) }),
 		},
 	}
 }

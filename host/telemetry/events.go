@@ -9,7 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/events"
 	"github.com/snakepit-go/snakepit/host/members"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/names"
 )
 
@@ -56,9 +56,9 @@ func (h *Hub) Emit(e events.Event) {
 }
 
 // PoolEvent emits an event of the engine.
-func (h *Hub) PoolEvent(e pool.Event) {
+func (h *Hub) PoolEvent(e poolstatus.Event) {
 	out := events.Event{Kind: events.Kind(e.Kind), Pool: e.Pool, Worker: string(e.Worker), Reason: string(e.Reason), Detail: e.Detail}
-	if e.Kind == pool.EventWorkerRecycled {
+	if e.Kind == poolstatus.EventWorkerRecycled {
 		out.Reason, out.Detail = e.Detail, ""
 	}
 	h.Emit(out)

@@ -21,9 +21,9 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/events"
 	"github.com/snakepit-go/snakepit/host/logging"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/stats"
 	"github.com/snakepit-go/snakepit/host/telemetry"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
@@ -158,21 +158,21 @@ func TestDurationsAnswerForTenMicrosecondsAndTenMinutes(t *testing.T) {
 	var r stats.Recorder
 	r.Observe(10 * time.Microsecond)
 	r.Observe(10 * time.Minute)
-	s := telemetry.Snapshot{Status: host.Status{Pools: []pool.Status{{Name: "ml", QueueTime: r.Snapshot()}}}}
+	s := telemetry.Snapshot{Status: host.Status{Pools: []poolstatus.Pool{{Name: "ml", QueueTime: r.Snapshot()}}}}
 	const bucket = `call_queue_duration_seconds_bucket{pool="ml",le=`
 	wantLines(t, newHub(func(c *telemetry.Config) { c.Snapshot = func() telemetry.Snapshot { return s } }),
 		bucket+`"8e-06"} 0`, bucket+`"1.6e-05"} 1`, bucket+`"536.870912"} 1`, bucket+`"1073.741824"} 2`)
 }
 
 func TestProcessorTimeDoesNotFallWhenAWorkerEnds(t *testing.T) {
-	s := telemetry.Snapshot{Status: host.Status{Pools: []pool.Status{{Name: "ml"}}}}
+	s := telemetry.Snapshot{Status: host.Status{Pools: []poolstatus.Pool{{Name: "ml"}}}}
 	h := newHub(func(c *telemetry.Config) { c.Snapshot = func() telemetry.Snapshot { return s } })
 	for _, step := range []struct {
 		id   driver.WorkerID
 		used float64
 		want string
 	}{{"a", 2, "2"}, {"a", 3, "3"}, {"a", 0, "3"}, {"b", 1, "4"}} {
-		s.Workers, s.CPUSeconds = []pool.WorkerStatus{{ID: step.id, Pool: "ml"}}, map[driver.WorkerID]float64{step.id: step.used}
+		s.Workers, s.CPUSeconds = []poolstatus.Worker{{ID: step.id, Pool: "ml"}}, map[driver.WorkerID]float64{step.id: step.used}
 		wantLines(t, h, `worker_cpu_seconds_total{pool="ml"} `+step.want)
 	}
 }

@@ -2,7 +2,7 @@ package telemetry
 
 import (
 	"github.com/snakepit-go/snakepit/host/members"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // A reader gives the samples of one metric.
@@ -37,7 +37,7 @@ func ofCluster[N number](value func(*members.Cluster) N) reader {
 	}
 }
 
-func ofPools[N number](value func(*pool.Status) N) reader {
+func ofPools[N number](value func(*poolstatus.Pool) N) reader {
 	return func(s *Snapshot, out samples) {
 		for _, p := range s.Pools {
 			out.value(float64(value(&p)), p.Name)
@@ -84,7 +84,7 @@ func readBytes(s *Snapshot, out samples) {
 }
 
 func readHealthy(s *Snapshot, out samples) {
-	ofPools(func(p *pool.Status) int { return flag(s.Healthy[p.Name]) })(s, out)
+	ofPools(func(p *poolstatus.Pool) int { return flag(s.Healthy[p.Name]) })(s, out)
 }
 
 func readWorkers(s *Snapshot, out samples) {
@@ -98,7 +98,7 @@ func readWorkers(s *Snapshot, out samples) {
 func readReplacements(s *Snapshot, out samples) {
 	for _, p := range s.Pools {
 		out.value(float64(p.Replaced), p.Name, "failure")
-		for _, cause := range []pool.RecycleCause{pool.RecycleAge, pool.RecycleCalls, pool.RecycleMemory, pool.RecycleReload} {
+		for _, cause := range []poolstatus.RecycleCause{poolstatus.RecycleAge, poolstatus.RecycleCalls, poolstatus.RecycleMemory, poolstatus.RecycleReload} {
 			out.value(float64(p.Recycled[cause]), p.Name, string(cause))
 		}
 	}
@@ -109,11 +109,11 @@ func readMemory(s *Snapshot, out samples) {
 	for _, w := range s.Workers {
 		sums[w.Pool] += w.RSS
 	}
-	ofPools(func(p *pool.Status) uint64 { return sums[p.Name] })(s, out)
+	ofPools(func(p *poolstatus.Pool) uint64 { return sums[p.Name] })(s, out)
 }
 
 func readCPU(s *Snapshot, out samples) {
-	ofPools(func(p *pool.Status) float64 { return s.hub.poolCPU[p.Name] })(s, out)
+	ofPools(func(p *poolstatus.Pool) float64 { return s.hub.poolCPU[p.Name] })(s, out)
 }
 
 func readEvents(s *Snapshot, out samples) {

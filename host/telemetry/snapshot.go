@@ -5,17 +5,17 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/host/members"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/stats"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // Snapshot is the state of a host that metrics are made of.
 type Snapshot struct {
 	host.Status
 
-	Workers     []pool.WorkerStatus
+	Workers     []poolstatus.Worker
 	CPUSeconds  map[driver.WorkerID]float64
 	Tools       map[string]map[string]stats.ToolTotals // by pool and tool
 	Healthy     map[string]bool                        // by pool

@@ -8,12 +8,12 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/postgres"
 	"github.com/snakepit-go/snakepit/host/s3"
 	"github.com/snakepit-go/snakepit/host/sqlite"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // embedded is a host that runs in this process.
@@ -130,7 +130,7 @@ func (h embedded) Workers(context.Context) ([]WorkerStatus, error) {
 
 // Reload implements Host.
 func (h embedded) Reload(ctx context.Context, name string, step func(ReloadStep)) error {
-	return h.Host.Reload(ctx, name, func(r pool.ReloadProgress) {
+	return h.Host.Reload(ctx, name, func(r poolstatus.ReloadProgress) {
 		step(ReloadStep{Pool: r.Pool, Total: r.Total, Replaced: r.Replaced, Worker: string(r.Worker), Warning: r.Warning})
 	})
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/host/internal/deploying"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/host"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/stats"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // Status is how a host is, as `status` shows it.
@@ -173,7 +173,7 @@ func (b BreakerStatus) Text(now time.Time) string {
 	return b.State
 }
 
-func poolOf(p pool.Status) PoolStatus {
+func poolOf(p poolstatus.Pool) PoolStatus {
 	out := PoolStatus{
 		Name: p.Name, Adapter: p.Adapter, Size: p.Size, MinSize: p.MinSize, MaxSize: p.MaxSize,
 		Ready: p.Ready, Starting: p.Starting, Spare: p.Spare, Draining: p.Draining, Busy: p.Busy, Slots: p.Slots, Queued: p.Queued,
@@ -190,7 +190,7 @@ func poolOf(p pool.Status) PoolStatus {
 	return out
 }
 
-func workerOf(w pool.WorkerStatus) WorkerStatus {
+func workerOf(w poolstatus.Worker) WorkerStatus {
 	return WorkerStatus{
 		ID: string(w.ID), Pool: w.Pool, Node: w.Node, PID: w.Process.PID, State: string(w.State), Slots: w.Slots, Busy: w.Busy,
 		Calls: w.Calls, Errors: w.Errors, LastError: string(w.LastError), RunTime: Seconds(w.RunTime), SessionCount: w.Sessions,

@@ -7,10 +7,9 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/internal/deploying"
 	"github.com/snakepit-go/snakepit/host"
-	"github.com/snakepit-go/snakepit/host/breaker"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/stats"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -33,21 +32,21 @@ func poolStatusFromWire(p *snakepitv1.PoolStatus) PoolStatus {
 	return out
 }
 
-func poolFromWire(p *snakepitv1.PoolStatus) pool.Status {
+func poolFromWire(p *snakepitv1.PoolStatus) poolstatus.Pool {
 	b := p.GetBreaker()
-	out := pool.Status{
+	out := poolstatus.Pool{
 		Name: p.GetName(), Adapter: p.GetAdapter(), Size: int(p.GetSize()), MinSize: int(p.GetMinSize()), MaxSize: int(p.GetMaxSize()),
 		Ready: int(p.GetReady()), Starting: int(p.GetStarting()), Draining: int(p.GetDraining()), Spare: int(p.GetSpare()),
 		Busy: int(p.GetBusy()), Slots: int(p.GetSlots()), Queued: int(p.GetQueued()),
 		Received: p.GetReceived(), Open: p.GetOpen(), Calls: p.GetCalls(), OK: p.GetOk(), Errors: byKey[errdefs.Reason](p.GetErrors()),
 		Rejected: p.GetRejected(), Retried: p.GetRetried(), QueueTime: histogramFromWire(p.GetQueueTime()), RunTime: histogramFromWire(p.GetRunTime()),
-		BytesIn: p.GetBytesIn(), BytesOut: p.GetBytesOut(), Replaced: p.GetReplaced(), Recycled: byKey[pool.RecycleCause](p.GetRecycled()),
-		Breaker:        breaker.Status{State: breaker.State(b.GetState()), Failures: int(b.GetFailures()), RetryAt: date(b.GetRetryAt())},
+		BytesIn: p.GetBytesIn(), BytesOut: p.GetBytesOut(), Replaced: p.GetReplaced(), Recycled: byKey[poolstatus.RecycleCause](p.GetRecycled()),
+		Breaker:        poolstatus.Breaker{State: poolstatus.BreakerState(b.GetState()), Failures: int(b.GetFailures()), RetryAt: date(b.GetRetryAt())},
 		LastStartError: p.GetLastStartError(), Sandbox: p.GetSandbox(),
 	}
 	for _, e := range p.GetEvents() {
-		out.Events = append(out.Events, pool.Event{
-			Kind: pool.EventKind(e.GetKind()), At: date(e.GetAt()), Pool: p.GetName(), Worker: driver.WorkerID(e.GetWorker()),
+		out.Events = append(out.Events, poolstatus.Event{
+			Kind: poolstatus.EventKind(e.GetKind()), At: date(e.GetAt()), Pool: p.GetName(), Worker: driver.WorkerID(e.GetWorker()),
 			Reason: errdefs.Reason(e.GetReason()), Detail: e.GetDetail(),
 		})
 	}
@@ -62,10 +61,10 @@ func histogramFromWire(h *snakepitv1.Histogram) stats.Histogram {
 	return out
 }
 
-func workerFromWire(w *snakepitv1.WorkerStatus) pool.WorkerStatus {
-	return pool.WorkerStatus{
+func workerFromWire(w *snakepitv1.WorkerStatus) poolstatus.Worker {
+	return poolstatus.Worker{
 		ID: driver.WorkerID(w.GetId()), Pool: w.GetPool(), Node: w.GetNode(), Process: driver.Process{PID: int(w.GetPid())},
-		State: pool.WorkerState(w.GetState()), Slots: int(w.GetSlots()), Busy: int(w.GetBusy()), Calls: w.GetCalls(),
+		State: poolstatus.WorkerState(w.GetState()), Slots: int(w.GetSlots()), Busy: int(w.GetBusy()), Calls: w.GetCalls(),
 		Errors: w.GetErrors(), LastError: errdefs.Reason(w.GetLastError()), RunTime: micros(w.GetRunTimeUs()),
 		Sessions: int(w.GetSessionCount()), RSS: w.GetRssBytes(), Devices: w.GetDevices(), Runtime: w.GetRuntime(), SDK: w.GetSdk(), Executable: w.GetExecutable(), StartedAt: date(w.GetStartedAt()),
 		NotForked: w.GetNotForked(), Sandbox: w.GetSandbox(),

@@ -7,13 +7,13 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/stats"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 //nolint:gosec // a pid and these counts fit 32 bits
-func workerToWire(w pool.WorkerStatus) *snakepitv1.WorkerStatus {
+func workerToWire(w poolstatus.Worker) *snakepitv1.WorkerStatus {
 	wire := &snakepitv1.WorkerStatus{
 		Id: string(w.ID), Pool: w.Pool, State: string(w.State), Calls: w.Calls, RssBytes: w.RSS,
 		Pid: int32(w.Process.PID), Slots: uint32(w.Slots), Busy: uint32(w.Busy), SessionCount: uint32(w.Sessions),

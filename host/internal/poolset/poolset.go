@@ -21,6 +21,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -192,8 +193,8 @@ func (s *Set) Member(id driver.WorkerID) *pool.Member {
 }
 
 // Workers lists the workers of one pool, or with an empty name of all pools.
-func (s *Set) Workers(name string) []pool.WorkerStatus {
-	list := []pool.WorkerStatus{}
+func (s *Set) Workers(name string) []poolstatus.Worker {
+	list := []poolstatus.Worker{}
 	for _, p := range s.All() {
 		if name == "" || name == p.Name() {
 			list = append(list, p.Workers()...)

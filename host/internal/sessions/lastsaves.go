@@ -10,6 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // A session that can't stay in its worker loses its data if its save hook exceeds a limit, so the hook gets at least these.
@@ -52,7 +53,7 @@ func (l *Lifecycle) timeForSaves() time.Duration {
 
 // saveAhead runs the save hooks of workers that are about to end, within timeForSaves, so that those hooks don't use up the
 // stop hooks' time. It leaves out the sessions that are in a call, and the workers that have no free slot.
-func (l *Lifecycle) saveAhead(ctx context.Context, workers []pool.WorkerStatus) {
+func (l *Lifecycle) saveAhead(ctx context.Context, workers []poolstatus.Worker) {
 	wait := l.timeForSaves()
 	if wait == 0 {
 		return
@@ -82,7 +83,7 @@ func (l *Lifecycle) storeSaved(ctx context.Context, s *Entry) error {
 // saveTheRest runs the save hooks that EndResources has left out, because the session was in a call or the time was
 // over. It repeats the hook for a session that has had a call since. Beyond timeForSaves the hooks get half of the last
 // checkpoints' time.
-func (l *Lifecycle) saveTheRest(ctx context.Context, workers []pool.WorkerStatus) {
+func (l *Lifecycle) saveTheRest(ctx context.Context, workers []poolstatus.Worker) {
 	ctx, cancel := context.WithTimeout(ctx, l.timeForSaves()+checkpoint.SealTime(l.cfg.ShutdownTimeout)/2)
 	defer cancel()
 	l.atSavingHomes(workers, func(m *pool.Member) {
@@ -96,7 +97,7 @@ func (l *Lifecycle) saveTheRest(ctx context.Context, workers []pool.WorkerStatus
 }
 
 // atSavingHomes runs save for all workers with a save hook at once, and waits for that.
-func (l *Lifecycle) atSavingHomes(workers []pool.WorkerStatus, save func(*pool.Member)) {
+func (l *Lifecycle) atSavingHomes(workers []poolstatus.Worker, save func(*pool.Member)) {
 	var homes sync.WaitGroup
 	defer homes.Wait()
 	for m := range l.membersOf(workers) {

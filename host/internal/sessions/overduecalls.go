@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
@@ -132,7 +133,7 @@ func (l *Lifecycle) awaitOnlyStuck(ctx context.Context, m *pool.Member) {
 			at := s.State()
 			return at.IsAt(m) && at.MayLeave() && !slices.ContainsFunc(stuck, func(c *OverdueCall) bool { return c.Session == s })
 		}
-		runsHooks := func(w pool.WorkerStatus) bool { return w.ID == m.ID() && w.Busy > len(stuck) }
+		runsHooks := func(w poolstatus.Worker) bool { return w.ID == m.ID() && w.Busy > len(stuck) }
 		if len(stuck) >= m.Pool().Slots(m) {
 			return
 		}

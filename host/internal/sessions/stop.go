@@ -10,6 +10,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/poolset"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -17,7 +18,7 @@ import (
 const minStopHookRun = 5 * time.Second
 
 // EndResources runs the save hooks and the stop hooks of the sessions whose homes are about to end with their pool or host.
-func (l *Lifecycle) EndResources(ctx context.Context, workers []pool.WorkerStatus, timeLeft time.Duration) {
+func (l *Lifecycle) EndResources(ctx context.Context, workers []poolstatus.Worker, timeLeft time.Duration) {
 	l.saveAhead(ctx, workers)
 	ctx, cancel := context.WithTimeout(ctx, max(timeLeft, minStopHookRun))
 	defer cancel()
@@ -93,7 +94,7 @@ func (l *Lifecycle) cutCalls(ctx context.Context, p *pool.Pool) {
 }
 
 // Evacuate takes the sessions' memory out of workers that get no more calls.
-func (l *Lifecycle) Evacuate(ctx context.Context, workers []pool.WorkerStatus) {
+func (l *Lifecycle) Evacuate(ctx context.Context, workers []poolstatus.Worker) {
 	ctx, cancel := l.withSealTime(ctx)
 	defer cancel()
 	l.Memory.EvacuateAll(ctx, l.membersOf(workers))
@@ -121,7 +122,7 @@ func (l *Lifecycle) withSealTime(ctx context.Context) (context.Context, context.
 	return context.WithTimeout(ctx, checkpoint.SealTime(l.cfg.ShutdownTimeout))
 }
 
-func (l *Lifecycle) membersOf(workers []pool.WorkerStatus) map[*pool.Member]bool {
+func (l *Lifecycle) membersOf(workers []poolstatus.Worker) map[*pool.Member]bool {
 	members := map[*pool.Member]bool{}
 	for _, w := range workers {
 		if m := l.pools.Member(w.ID); m != nil {

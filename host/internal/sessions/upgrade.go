@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
 
 // minLastSaves is the least time that the hooks of an upgrade get, even if calls have used up the upgrade's time.
@@ -15,8 +16,10 @@ const minLastSaves = 10 * time.Second
 
 // EndingWorkers lists the workers that the next host won't keep: draining workers, and those of the pools that it
 // replaces.
-func (l *Lifecycle) EndingWorkers() []pool.WorkerStatus {
-	goesOn := func(w pool.WorkerStatus) bool { return w.State != pool.WorkerDraining && !l.life.IsOutdated(w.Pool) }
+func (l *Lifecycle) EndingWorkers() []poolstatus.Worker {
+	goesOn := func(w poolstatus.Worker) bool {
+		return w.State != poolstatus.WorkerDraining && !l.life.IsOutdated(w.Pool)
+	}
 	return slices.DeleteFunc(l.pools.Workers(""), goesOn)
 }
 
@@ -44,7 +47,7 @@ func (l *Lifecycle) HasWorkersToEmpty() bool {
 }
 
 // emptyHomes takes the sessions off the given workers, and logs how many sessions remain on each worker after timeout.
-func (l *Lifecycle) emptyHomes(ctx context.Context, workers []pool.WorkerStatus, timeout time.Duration) {
+func (l *Lifecycle) emptyHomes(ctx context.Context, workers []poolstatus.Worker, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var homes sync.WaitGroup

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -86,7 +86,7 @@ func TestWrongNamesAreRefusedAtOnceAndAReloadNamesTheJobsThatNoLongerFit(t *test
 
 	r.declare("", "total: int = 0")
 	var warned string
-	r.must(r.Reload(t.Context(), "", func(p pool.ReloadProgress) { warned += p.Warning }))
+	r.must(r.Reload(t.Context(), "", func(p poolstatus.ReloadProgress) { warned += p.Warning }))
 	if !strings.Contains(warned, `"old" of tick (the tool has no argument "count")`) {
 		t.Errorf("the reload says %q", warned)
 	}
