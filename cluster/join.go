@@ -34,12 +34,11 @@ func (m *membership) catchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	admittedBy, _ := m.observer.leader()
 	close(m.registered)
 	if err := m.n.awaitApplied(ctx, fsm.IndexOf(incarnation)); err != nil {
 		return err
 	}
-	if err := m.awaitRaisedLevel(ctx, admittedBy); err != nil {
+	if err := m.awaitRaisedLevel(ctx); err != nil {
 		return err
 	}
 	if err := m.recordStart(m.cluster()); err != nil {
@@ -50,15 +49,16 @@ func (m *membership) catchUp(ctx context.Context) error {
 
 // awaitRaisedLevel waits until the leader has raised the level of a new or an old registry. It fails if the leader's
 // program is too old. It doesn't wait while a member hasn't started with a newer program: see checkRules.
-func (m *membership) awaitRaisedLevel(ctx context.Context, leaderID string) error {
+func (m *membership) awaitRaisedLevel(ctx context.Context) error {
 	machine := m.n.machine
+	_, leaderID := m.n.raft.LeaderWithID() // known, since this node has just had entries from the leader
 	isOld := func(row *fsm.Member) bool { return row.Status != fsm.StatusLeft && row.CheckProgram() != nil }
 	for {
 		index := machine.Index()
 		if level, _ := machine.Level(); level >= replicated.OldestLiveRules {
 			return nil
 		}
-		if row := machine.Member(leaderID); row != nil && isOld(row) {
+		if row := machine.Member(string(leaderID)); row != nil && isOld(row) {
 			return row.CheckProgram()
 		}
 		if slices.ContainsFunc(machine.Members(), isOld) {

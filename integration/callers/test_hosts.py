@@ -274,5 +274,3 @@ def test_jobs_by_the_port_of_a_cluster_without_a_database_name_the_knob():
             client.submit("add", {"a": 1, "b": 2})
         with pytest.raises(errors.InvalidError, match="job_database"):
             client.call("plan_in_loop", name="files")
-
-

@@ -35,8 +35,6 @@ from .versions import fits, normal_pin
 from .wanted import Needs
 
 PIN_OF_SDK = f"the SDK comes with the program: widen a pin of {SDK} that excludes its version"
-    f"the SDK comes with the program: if a pin of {SDK} excludes its version, widen that pin"
-)
 
 
 def build(r: Request, needs: Needs, pins: Pins, series: str, *, can_do_without: bool) -> Path:
