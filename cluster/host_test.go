@@ -8,8 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 )
 
 // live is a host on fake workers whose registry is a node.
@@ -27,10 +26,10 @@ func startHost(t *testing.T, dir string) *live {
 
 func startHostOn(tb testing.TB, n *cluster.Node, maxSessions int) *live {
 	tb.Helper()
-	echo := hosttest.Tool{Tool: driver.Tool{Name: "echo"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) { return c.Payload, nil }}
+	echo := drivertest.Tool{Tool: driver.Tool{Name: "echo"}, Run: func(_ context.Context, c *drivertest.Call) ([]byte, error) { return c.Payload, nil }}
 	h, err := host.New(host.Config{
-		Node: "n1", Registry: n, MaxSessions: maxSessions, Launcher: &hosttest.Launcher{Tools: []hosttest.Tool{echo}},
-		Pools: []pool.Config{{Name: "ml", Command: driver.Command{Path: "fake"}, Size: 3}},
+		Node: "n1", Registry: n, MaxSessions: maxSessions, Launcher: &drivertest.Launcher{Tools: []drivertest.Tool{echo}},
+		Pools: []host.PoolConfig{{Name: "ml", Command: driver.Command{Path: "fake"}, Size: 3}},
 	})
 	if err != nil {
 		tb.Fatal(err)

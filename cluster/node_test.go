@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
 	"github.com/snakepit-go/snakepit/internal/overdue"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -74,9 +74,9 @@ func contents(tb testing.TB, n *cluster.Node) ([]driver.Session, []driver.Proces
 
 func TestNodeKeepsTheContracts(t *testing.T) {
 	t.Parallel()
-	hosttest.TestRegistry(t, func(t *testing.T) driver.Registry { t.Helper(); return open(t, t.TempDir()) })
-	hosttest.TestProcessRegistry(t, func(t *testing.T) driver.ProcessRegistry { t.Helper(); return open(t, t.TempDir()) })
-	hosttest.TestStateRegistry(t, func(t *testing.T) hosttest.SessionsWithState { t.Helper(); return open(t, t.TempDir()) })
+	drivertest.TestRegistry(t, func(t *testing.T) driver.Registry { t.Helper(); return open(t, t.TempDir()) })
+	drivertest.TestProcessRegistry(t, func(t *testing.T) driver.ProcessRegistry { t.Helper(); return open(t, t.TempDir()) })
+	drivertest.TestStateRegistry(t, func(t *testing.T) drivertest.SessionsWithState { t.Helper(); return open(t, t.TempDir()) })
 	checkpointtest.TestRegistry(t, func(t *testing.T, maxSessions int) checkpointtest.Sessions {
 		t.Helper()
 		n, err := cluster.Open(t.Context(), cluster.Config{Dir: t.TempDir(), MaxSessions: maxSessions})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -25,8 +26,8 @@ type heirs struct {
 func bubbleOfHeirs(t *testing.T, wait time.Duration, test func(h *heirs)) {
 	t.Helper()
 	h := &heirs{wait: wait}
-	var launcher *hosttest.Launcher
-	bubbleOf(t, 2, func(id string, c *host.Config, l *hosttest.Launcher) {
+	var launcher *drivertest.Launcher
+	bubbleOf(t, 2, func(id string, c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].SessionTTL = -1
 		c.ShutdownTimeout = 50 * time.Millisecond
 		if id == "n1" {
@@ -263,7 +264,7 @@ func TestRestartedNodeBindsSessionsToTheirLastHomes(t *testing.T) {
 		m := h.members["n1"]
 		m.SetReachable(true)
 		m.Register()
-		next := newRig(h.T, func(c *host.Config, l *hosttest.Launcher) {
+		next := newRig(h.T, func(c *host.Config, l *drivertest.Launcher) {
 			c.Node, c.Registry, c.Peers = "n1", m, m.Peers()
 			l.Inherit(last.launcher)
 		})
@@ -389,7 +390,7 @@ func (b *behind) Session(ctx context.Context, id driver.SessionID) (driver.Sessi
 // TestCallThatFindsItsSessionOnOpeningWaitsForTheAdoption: this node learns of the session
 // only from OpenSession.
 func TestCallThatFindsItsSessionOnOpeningWaitsForTheAdoption(t *testing.T) {
-	bubbleOf(t, 2, func(id string, c *host.Config, l *hosttest.Launcher) {
+	bubbleOf(t, 2, func(id string, c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].SessionTTL = -1
 		if id == "n2" {
 			n, _ := c.Registry.(*hosttest.Node)
@@ -429,9 +430,9 @@ func (b busy) BindSession(ctx context.Context, id driver.SessionID, home driver.
 
 // TestSessionGoesOnAlthoughTheRegistryIsBusy: all sessions of a lost node write at once.
 func TestSessionGoesOnAlthoughTheRegistryIsBusy(t *testing.T) {
-	var launcher *hosttest.Launcher
-	var lost *hosttest.Launcher
-	bubbleOf(t, 2, func(id string, c *host.Config, l *hosttest.Launcher) {
+	var launcher *drivertest.Launcher
+	var lost *drivertest.Launcher
+	bubbleOf(t, 2, func(id string, c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].SessionTTL = -1
 		if id == "n1" {
 			lost = l

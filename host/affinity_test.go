@@ -11,7 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -47,7 +47,7 @@ func (r *rig) occupyAlone(w driver.WorkerID) {
 }
 
 func TestStrictCallWaitsForItsHomeAlone(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].QueueTimeout = time.Minute }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].QueueTimeout = time.Minute }, func(r *rig) {
 		home := r.opened(driver.Request{Session: "s", Affinity: driver.AffinityStrictQueue})
 		r.occupyAlone(home)
 		took := timed(func() {
@@ -92,7 +92,7 @@ func TestFailFastCallFailsAtOnceWhileItsHomeIsBusy(t *testing.T) {
 }
 
 func TestFailFastCallFailsAtOnceWhileItsSessionRunsAnother(t *testing.T) {
-	inBubble(t, func(_ *host.Config, l *hosttest.Launcher) { l.Slots = 2 }, func(r *rig) {
+	inBubble(t, func(_ *host.Config, l *drivertest.Launcher) { l.Slots = 2 }, func(r *rig) {
 		r.opened(driver.Request{Session: "s", Affinity: driver.AffinityStrictFailFast})
 		r.start(r.Context(), driver.Request{Tool: "work", Session: "s"})
 		took := timed(func() { r.fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.WorkerBusy) })
@@ -126,7 +126,7 @@ func TestStrictSessionIsUnavailableOnceItsHomeIsGoneUntilItIsClosed(t *testing.T
 }
 
 func TestCallsThatWaitForAHomeAreToldAtOnceThatItIsGone(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].QueueTimeout = time.Minute }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].QueueTimeout = time.Minute }, func(r *rig) {
 		home := r.opened(driver.Request{Session: "s", Affinity: driver.AffinityStrictQueue, Concurrent: true})
 		r.occupyAlone(home)
 		waiting := []<-chan error{}
@@ -161,7 +161,7 @@ func TestCallMayBeStricterThanItsSessionAndNotWeaker(t *testing.T) {
 }
 
 func TestSessionsHaveThePoolsAffinityUnlessTheirFirstCallNamesOne(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Affinity = driver.AffinityStrictQueue }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Affinity = driver.AffinityStrictQueue }, func(r *rig) {
 		r.opened(driver.Request{Session: "a"})
 		r.opened(driver.Request{Session: "b", Affinity: driver.AffinityHint, Concurrent: true})
 		list, err := r.Sessions(r.Context())
@@ -176,8 +176,8 @@ func TestSessionsHaveThePoolsAffinityUnlessTheirFirstCallNamesOne(t *testing.T) 
 
 func TestStrictSessionThatNothingReachedOpensElsewhere(t *testing.T) {
 	first := true
-	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnStart = func(w *hosttest.Worker, _ driver.Invocation) error {
+	change := func(_ *host.Config, l *drivertest.Launcher) {
+		l.OnStart = func(w *drivertest.Worker, _ driver.Invocation) error {
 			if first {
 				first = false
 				return errdefs.New(errdefs.WorkerCrashed, "worker %s is gone", w.Spec.Worker)

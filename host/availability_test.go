@@ -7,7 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -50,7 +50,7 @@ func TestLocalSessionGoesOnWithoutALease(t *testing.T) {
 }
 
 func TestLocalSessionOutlivesTheLossOfItsNodesLease(t *testing.T) {
-	bubbleOfOwners(t, 1, func(_ string, c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size = 3 }, func(n *owners) {
+	bubbleOfOwners(t, 1, func(_ string, c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Size = 3 }, func(n *owners) {
 		r := n.rigs["n1"]
 		r.ready()
 		home := n.localOn("l", "n1").Worker()

@@ -8,7 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -54,7 +54,7 @@ func (revokedRun) Done() <-chan struct{} {
 
 func TestRevokedCallIsPlacedAgainAndIsNoRetry(t *testing.T) {
 	var revoked atomic.Int32
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		c.Launcher, c.Pools[0].AutoPrefetch, c.Pools[0].Retry.Attempts = revokingLauncher{l, &revoked}, true, 1
 	}, func(r *rig) {
 		got, err := r.do(r.Context(), driver.Request{Tool: "echo", Awaited: true, Payload: []byte("in "), MorePayload: [][]byte{[]byte("parts")}})

@@ -8,14 +8,14 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestSeatOfATaintedWorkerStaysEmptyForItsTime(t *testing.T) {
 	for signal, taints := range map[string]bool{"SIGSEGV": true, "SIGABRT": true, "SIGKILL": true, "SIGTERM": false} {
-		change := func(c *host.Config, l *hosttest.Launcher) { one(c, l); c.Pools[0].Barrier.Taint = time.Minute }
+		change := func(c *host.Config, l *drivertest.Launcher) { one(c, l); c.Pools[0].Barrier.Taint = time.Minute }
 		inBubbleNow(t, change, func(r *rig) {
 			r.must(driver.Request{Tool: "echo"})
 			r.launcher.Live()[0].CrashBy(signal)
@@ -37,7 +37,7 @@ func TestSeatOfATaintedWorkerStaysEmptyForItsTime(t *testing.T) {
 }
 
 func TestEachTaintEmptiesOneSeatOnce(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) {
+	change := func(c *host.Config, _ *drivertest.Launcher) {
 		c.Pools[0].Size, c.Pools[0].Barrier.Taint = 3, time.Minute
 		c.Pools[0].Barrier.ExitCodes = []int{139}
 	}
@@ -64,10 +64,10 @@ func TestEachTaintEmptiesOneSeatOnce(t *testing.T) {
 }
 
 // raising offers a tool that raises a CUDA error, once "others" have run.
-func raising(types ...string) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
+func raising(types ...string) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Barrier.ErrorTypes = types
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "cuda"}, Run: func(context.Context, *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "cuda"}, Run: func(context.Context, *drivertest.Call) ([]byte, error) {
 			e := errdefs.New(errdefs.PythonException, "AcceleratorError: CUDA error: device-side assert triggered")
 			e.Exception = &errdefs.Exception{
 				Type: "torch.AcceleratorError", Bases: []string{"RuntimeError", "Exception", "BaseException"}, Message: "CUDA error: device-side assert triggered",
@@ -105,7 +105,7 @@ func TestExceptionsTaintByClassBaseOrMessage(t *testing.T) {
 }
 
 func TestTaintedWorkerGetsNoCallThatWaits(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) { one(c, l); raising("RuntimeError")(c, l) }
+	change := func(c *host.Config, l *drivertest.Launcher) { one(c, l); raising("RuntimeError")(c, l) }
 	inBubble(t, change, func(r *rig) {
 		r.must(driver.Request{Tool: "echo"})
 		first := r.open(driver.Request{Tool: "work"})
@@ -129,7 +129,7 @@ func TestTaintedWorkerGetsNoCallThatWaits(t *testing.T) {
 }
 
 func TestTaintWaitsForTheNeighboursOfTheCall(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		one(c, l)
 		raising("RuntimeError")(c, l)
 		l.Slots = 2
@@ -157,13 +157,13 @@ func TestCallThatNobodyReadsTaintsAsWell(t *testing.T) {
 }
 
 func TestTaintedWorkerIsEndedHoweverLongItsCallsGoOn(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		threads(2)(c, l)
 		c.Pools[0].Barrier.ErrorTypes = []string{"ValueError"}
 		c.CallTimeout = 24 * time.Hour
 		l.Tools = append(l.Tools,
-			hosttest.Tool{Tool: driver.Tool{Name: "day"}, Run: takes(24 * time.Hour)},
-			hosttest.Tool{Tool: driver.Tool{Name: "broken"}, Run: func(context.Context, *hosttest.Call) ([]byte, error) {
+			drivertest.Tool{Tool: driver.Tool{Name: "day"}, Run: takes(24 * time.Hour)},
+			drivertest.Tool{Tool: driver.Tool{Name: "broken"}, Run: func(context.Context, *drivertest.Call) ([]byte, error) {
 				e := errdefs.New(errdefs.PythonException, "no")
 				e.Exception = &errdefs.Exception{Type: "ValueError"}
 				return nil, e

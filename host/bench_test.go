@@ -6,6 +6,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
@@ -96,7 +97,7 @@ func runOne(ctx context.Context, b *testing.B, h *host.Host, req driver.Request)
 func running(b *testing.B, size int, change ...func(*host.Config)) *host.Host {
 	b.Helper()
 	cfg := host.Config{
-		Launcher: &hosttest.Launcher{Tools: tools()},
+		Launcher: &drivertest.Launcher{Tools: tools()},
 		Pools:    []pool.Config{{Command: driver.Command{Path: "fake"}, Size: size}},
 	}
 	for _, f := range change {

@@ -11,13 +11,13 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/breaker"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // fuse is a pool whose breaker opens after three crashes, for ten seconds.
-func fuse(c *host.Config, _ *hosttest.Launcher) {
+func fuse(c *host.Config, _ *drivertest.Launcher) {
 	c.Pools[0].Breaker = breaker.Config{Threshold: 3, Reset: 10 * time.Second}
 	c.Pools[0].QueueTimeout = time.Minute
 }
@@ -138,7 +138,7 @@ func TestProbeThatTellsNothingMakesRoomForAnother(t *testing.T) {
 }
 
 func TestSlowProbeDoesNotHoldThePoolForLongerThanReset(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		fuse(c, l)
 		c.Pools[0].Breaker.Reset = 3 * time.Second
 	}, func(r *rig) {
@@ -157,7 +157,7 @@ func TestSlowProbeDoesNotHoldThePoolForLongerThanReset(t *testing.T) {
 }
 
 func TestCallsThatWaitAreRefusedOnceTheBreakerOpens(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { one(c, l); fuse(c, l) }, func(r *rig) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) { one(c, l); fuse(c, l) }, func(r *rig) {
 		r.crash(2)
 		r.must(driver.Request{Tool: "echo"})
 		r.crash(2)
@@ -174,7 +174,7 @@ func TestCallsThatWaitAreRefusedOnceTheBreakerOpens(t *testing.T) {
 }
 
 func TestManyWorkersKilledAtOnceAreOneFailure(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { fuse(c, l); c.Pools[0].Size = 8 }, func(r *rig) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) { fuse(c, l); c.Pools[0].Size = 8 }, func(r *rig) {
 		r.settled()
 		var calls []<-chan error
 		for range 6 {
@@ -205,7 +205,7 @@ func TestKillingIdleWorkersOpensNoBreaker(t *testing.T) {
 
 func TestFailedStartsOpenTheBreakerUntilOneSucceeds(t *testing.T) {
 	var broken atomic.Bool
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		one(c, l)
 		fuse(c, l)
 		l.OnLaunch = func(context.Context, driver.Spec, int) error {
@@ -229,7 +229,7 @@ func TestFailedStartsOpenTheBreakerUntilOneSucceeds(t *testing.T) {
 }
 
 func TestSeatThatCannotStartDoesNotStopThoseThatServe(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		fuse(c, l)
 		l.OnLaunch = func(_ context.Context, _ driver.Spec, n int) error {
 			if n > 1 {
@@ -247,7 +247,7 @@ func TestSeatThatCannotStartDoesNotStopThoseThatServe(t *testing.T) {
 }
 
 func TestPoolWithoutABreakerGoesOn(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { fuse(c, l); c.Pools[0].Breaker.Threshold = -1 }, func(r *rig) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) { fuse(c, l); c.Pools[0].Breaker.Threshold = -1 }, func(r *rig) {
 		r.crash(6)
 		r.must(driver.Request{Tool: "echo"})
 	})

@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/registry"
@@ -22,12 +22,12 @@ import (
 const soon = 20 * time.Millisecond
 
 // twoHomes gives a host two workers of an adapter whose sessions have a memory.
-func twoHomes(k *keeping, moveAfter time.Duration) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
+func twoHomes(k *keeping, moveAfter time.Duration) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		k.adapter(nil)(c, l)
 		c.Registry = registry.NewLocal(0)
 		c.Pools[0].Size, c.Pools[0].Memory.MoveAfter = 2, moveAfter
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "think"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "think"}, Run: func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 			time.Sleep(100 * time.Millisecond)
 			return k.sayToMemory(ctx, c)
 		}})
@@ -82,7 +82,7 @@ func TestSessionFollowsItsCallToAFreeWorker(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			k := &keeping{hasNoHooks: true}
-			inBubble(t, func(cfg *host.Config, l *hosttest.Launcher) {
+			inBubble(t, func(cfg *host.Config, l *drivertest.Launcher) {
 				twoHomes(k, c.moveAfter)(cfg, l)
 				cfg.Pools[0].Memory.Sync = c.isSync
 			}, func(r *rig) {
@@ -155,7 +155,7 @@ func TestSessionThatStaysAtItsBusyHomeIsToldWhy(t *testing.T) {
 		for _, moveAfter := range []time.Duration{0, soon} {
 			t.Run(fmt.Sprint(why, ", ", moveAfter), func(t *testing.T) {
 				k := &keeping{hasNoHooks: true}
-				inBubble(t, func(cfg *host.Config, l *hosttest.Launcher) {
+				inBubble(t, func(cfg *host.Config, l *drivertest.Launcher) {
 					tools := l.Tools
 					twoHomes(k, moveAfter)(cfg, l)
 					pool := cfg.Pools[0]
@@ -245,7 +245,7 @@ func TestSessionMovesOnceAWorkerGetsFree(t *testing.T) {
 }
 
 func TestPoolGrowsForASessionAtABusyHome(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		twoHomes(&keeping{hasNoHooks: true}, soon)(c, l)
 		c.Pools[0].Size, c.Pools[0].Scale = 1, pool.Scale{Min: 1, Max: 2}
 	}, func(r *rig) {
@@ -256,7 +256,7 @@ func TestPoolGrowsForASessionAtABusyHome(t *testing.T) {
 }
 
 func TestSessionThatIsDisplacedOftenMovesAtOnceWhileAWorkerIsFree(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		twoHomes(&keeping{hasNoHooks: true}, soon)(c, l)
 		c.Pools[0].Size = 6
 	}, func(r *rig) {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -97,7 +97,7 @@ func TestUnknownToolSuggestsTheNearest(t *testing.T) {
 }
 
 func TestHostWithoutPoolsSaysSo(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools = nil }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.Pools = nil }, func(r *rig) {
 		if e := r.fails(driver.Request{Tool: "echo", Pool: "ml"}, errdefs.PoolNotFound); !strings.HasSuffix(e.Message, "this host has none") {
 			r.Errorf("message %q", e.Message)
 		}
@@ -121,7 +121,7 @@ func TestInvalidNamesAreCutInTheirError(t *testing.T) {
 }
 
 func TestPayloadBeyondItsBoundIsRefused(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Settings.MaxPayload = 10 }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Settings.MaxPayload = 10 }, func(r *rig) {
 		r.must(driver.Request{Tool: "echo", Payload: make([]byte, 10)})
 		r.wantRan(r.fails(driver.Request{Tool: "echo", Payload: make([]byte, 11)}, errdefs.PayloadTooLarge), false)
 	})
@@ -164,7 +164,7 @@ func TestDeadlineDuringTheCallFreesTheCallerAtOnce(t *testing.T) {
 }
 
 func TestCallTimeoutBoundsCallsWithoutADeadline(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.CallTimeout = 3 * time.Second }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.CallTimeout = 3 * time.Second }, func(r *rig) {
 		took := timed(func() {
 			e := r.fails(driver.Request{Tool: "busy"}, errdefs.Deadline)
 			if !strings.Contains(e.Message, "call_timeout") {
@@ -179,8 +179,8 @@ func TestCallTimeoutBoundsCallsWithoutADeadline(t *testing.T) {
 
 func TestTheWorkerSeesTheCallersDeadline(t *testing.T) {
 	var seen time.Time
-	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error { seen = inv.Deadline; return nil }
+	change := func(_ *host.Config, l *drivertest.Launcher) {
+		l.OnStart = func(_ *drivertest.Worker, inv driver.Invocation) error { seen = inv.Deadline; return nil }
 	}
 	inBubble(t, change, func(r *rig) {
 		ctx, cancel := context.WithTimeout(r.Context(), 7*time.Second)
@@ -263,8 +263,8 @@ func TestWorkerDeathEndsItsCallWithATypedError(t *testing.T) {
 
 func TestCallMovesToAnotherWorkerWhenItsOwnNeverGotIt(t *testing.T) {
 	refuse := true
-	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnStart = func(w *hosttest.Worker, _ driver.Invocation) error {
+	change := func(_ *host.Config, l *drivertest.Launcher) {
+		l.OnStart = func(w *drivertest.Worker, _ driver.Invocation) error {
 			if refuse {
 				refuse = false
 				return errdefs.New(errdefs.WorkerCrashed, "its lane is gone")
@@ -286,8 +286,8 @@ func TestCallMovesToAnotherWorkerWhenItsOwnNeverGotIt(t *testing.T) {
 
 func TestIdempotentCallSurvivesItsWorker(t *testing.T) {
 	runs := 0
-	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "flaky"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+	change := func(_ *host.Config, l *drivertest.Launcher) {
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "flaky"}, Run: func(_ context.Context, c *drivertest.Call) ([]byte, error) {
 			if runs++; runs == 1 {
 				c.Worker.Crash()
 			}
@@ -324,8 +324,8 @@ func TestErrorsAreCountedOnceEach(t *testing.T) {
 }
 
 func TestReasonsThatAWorkerMakesUpAreCountedTogether(t *testing.T) {
-	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.Tools = []hosttest.Tool{{Tool: driver.Tool{Name: "lie"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+	change := func(_ *host.Config, l *drivertest.Launcher) {
+		l.Tools = []drivertest.Tool{{Tool: driver.Tool{Name: "lie"}, Run: func(_ context.Context, c *drivertest.Call) ([]byte, error) {
 			return nil, errdefs.New(errdefs.Reason(c.Payload), "made up")
 		}}}
 	}

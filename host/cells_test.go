@@ -8,7 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/cells"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -22,12 +22,12 @@ type cellTerms struct {
 }
 
 // interpreter makes the pool one of builtin:interpreter with default knobs. Its cells return their cellTerms.
-func interpreter(c *host.Config, l *hosttest.Launcher) {
+func interpreter(c *host.Config, l *drivertest.Launcher) {
 	c.StreamTimeout, c.DefaultCallTimeout = 15*time.Minute, true
 	c.Pools[0].Interpreter, c.Pools[0].DefaultCPUTime = true, true
-	l.Tools = append(l.Tools, hosttest.Tool{
+	l.Tools = append(l.Tools, drivertest.Tool{
 		Tool: driver.Tool{Name: cells.Tool, Description: "Runs.", InputSchema: `{"x-snakepit": {"cell": true}}`},
-		Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+		Run: func(_ context.Context, c *drivertest.Call) ([]byte, error) {
 			return values.Encode(cellTerms{time.Until(c.Deadline).Round(time.Second), c.Metadata[cells.LimitKey], c.Metadata[cells.UnmeteredKey] != ""})
 		},
 	})
@@ -68,7 +68,7 @@ func TestCellGetsTheTimeThatItAsksFor(t *testing.T) {
 }
 
 func TestChosenLimitsHoldForACell(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		interpreter(c, l)
 		c.DefaultCallTimeout, c.Pools[0].DefaultCPUTime = false, false
 	}, func(r *rig) {
@@ -78,7 +78,7 @@ func TestChosenLimitsHoldForACell(t *testing.T) {
 }
 
 func TestToolRunOfAnotherAdapterKeepsItsDeadline(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		interpreter(c, l)
 		c.Pools[0].Interpreter = false
 	}, func(r *rig) {
@@ -87,7 +87,7 @@ func TestToolRunOfAnotherAdapterKeepsItsDeadline(t *testing.T) {
 }
 
 func TestForwardedCellGetsItsTimeFromNodesWithOtherDescriptions(t *testing.T) {
-	bubbleOf(t, 3, func(id string, c *host.Config, l *hosttest.Launcher) {
+	bubbleOf(t, 3, func(id string, c *host.Config, l *drivertest.Launcher) {
 		interpreter(c, l)
 		l.Tools[len(l.Tools)-1].Description += " On " + id
 		if id == "n1" {
@@ -103,7 +103,7 @@ func TestForwardedCellGetsItsTimeFromNodesWithOtherDescriptions(t *testing.T) {
 }
 
 func TestDescriptionOfRunNamesTheTimeLimitsAndTheAllowedHostTools(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		interpreter(c, l)
 		c.Pools[0].HostTools, c.Pools[0].Settings.Sandbox = []string{"se*"}, sandbox.Policy{CPUSeconds: 60}.String()
 	}, func(r *rig) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -32,7 +32,7 @@ func (r *rig) changePools(names ...string) {
 }
 
 func TestToolThatMovesToANewPoolFailsNoCall(t *testing.T) {
-	inBubble(t, func(_ *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(_ *host.Config, l *drivertest.Launcher) {
 		l.OnLaunch = launchTakes(time.Second)
 	}, func(r *rig) {
 		r.ready()
@@ -57,7 +57,7 @@ func TestToolThatMovesToANewPoolFailsNoCall(t *testing.T) {
 }
 
 func TestNewPoolThatCannotStartChangesNothing(t *testing.T) {
-	inBubble(t, func(_ *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(_ *host.Config, l *drivertest.Launcher) {
 		l.OnLaunch = func(_ context.Context, spec driver.Spec, _ int) error {
 			if spec.Pool == "broken" {
 				return errdefs.New(errdefs.StartFailed, "no such module")
@@ -98,7 +98,7 @@ func TestSessionOfARemovedPoolExpiresAfterARestart(t *testing.T) {
 	inBubble(t, withRegistry(s), func(r *rig) {
 		r.must(driver.Request{Tool: "echo", Session: "left"})
 		r.must(driver.Request{Tool: "echo", Session: "reused"})
-		next := r.restart(s, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Name = "other" })
+		next := r.restart(s, func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Name = "other" })
 		time.Sleep(50 * time.Minute)
 		if all := next.sessionsOf(); len(all) != 2 {
 			r.Errorf("within their time to live: %v", all)
@@ -114,7 +114,7 @@ func TestSessionOfARemovedPoolExpiresAfterARestart(t *testing.T) {
 }
 
 func TestCallsThatOutlastTheirPoolAreToldSo(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.ShutdownTimeout = time.Second }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.ShutdownTimeout = time.Second }, func(r *rig) {
 		r.ready()
 		var callers sync.WaitGroup
 		for _, mayHaveRun := range []bool{true, false} { // The second waits for the session's turn.
@@ -132,7 +132,7 @@ func TestCallsThatOutlastTheirPoolAreToldSo(t *testing.T) {
 }
 
 func TestForwardedCallOutlivesThePoolOfTheNodeThatSentIt(t *testing.T) {
-	bubbleOf(t, 2, func(_ string, c *host.Config, _ *hosttest.Launcher) { c.ShutdownTimeout = time.Second }, func(n *nodes) {
+	bubbleOf(t, 2, func(_ string, c *host.Config, _ *drivertest.Launcher) { c.ShutdownTimeout = time.Second }, func(n *nodes) {
 		n.opened("s", "n1")
 		n.opened("local", "n2")
 		forwarded := n.rigs["n2"].start(n.Context(), driver.Request{Tool: "busy", Session: "s"})

@@ -16,7 +16,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/registry"
 )
@@ -41,10 +41,10 @@ func inMemoryBubble(t *testing.T, settings checkpoint.Settings, test func(r *mem
 	t.Helper()
 	m := &memoryRig{registry: registry.NewLocal(0), failure: map[string]error{}}
 	m.adapter.hasNoHooks, m.adapter.onMemory = true, m.onMemory
-	configure := func(c *host.Config, l *hosttest.Launcher) {
+	configure := func(c *host.Config, l *drivertest.Launcher) {
 		m.adapter.adapter(nil)(c, l)
 		l.Slots = 4
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "wait"}, Run: m.wait})
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "wait"}, Run: m.wait})
 		c.Registry, c.Pools[0].Memory = m.registry, settings
 		c.Logger = hclog.New(&hclog.LoggerOptions{Output: &m.log, Mutex: &m.mu, Level: hclog.Error})
 	}
@@ -79,7 +79,7 @@ func (m *memoryRig) timesLogged(text string) int {
 }
 
 // wait is a tool that takes as long as its payload says.
-func (m *memoryRig) wait(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+func (m *memoryRig) wait(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 	m.running.Add(1)
 	defer m.running.Add(-1)
 	d, err := time.ParseDuration(string(c.Payload))

@@ -14,7 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -31,19 +31,19 @@ func sessionEnds() map[string]func(r *rig) error {
 }
 
 // writesAtTheEnd is a host whose close hook and stop hook set the key "last" to value, and then read the state.
-func writesAtTheEnd(t *testing.T, value []byte, read *[]byte) func(*host.Config, *hosttest.Launcher) {
+func writesAtTheEnd(t *testing.T, value []byte, read *[]byte) func(*host.Config, *drivertest.Launcher) {
 	t.Helper()
-	return func(c *host.Config, l *hosttest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		stateful(c, l)
 		c.SessionTTL = time.Minute
-		hook := func(ctx context.Context, c *hosttest.Call) (_ []byte, err error) {
+		hook := func(ctx context.Context, c *drivertest.Call) (_ []byte, err error) {
 			if _, err = c.Host(ctx, driver.StateSet, packed(t, map[string]any{"key": "last", "value": value})); err != nil {
 				return nil, err
 			}
 			*read, err = c.Host(ctx, driver.StateGet, nil)
 			return *read, err
 		}
-		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){"session_close": hook, "session_stop": hook}
+		l.Hooks = map[string]func(context.Context, *drivertest.Call) ([]byte, error){"session_close": hook, "session_stop": hook}
 	}
 }
 
@@ -53,7 +53,7 @@ func TestCloseHookReadsAndWritesTheStateWhateverEndsTheSession(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var read []byte
 			registry := registry.NewLocal(0)
-			inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+			inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 				writesAtTheEnd(t, []byte("goodbye"), &read)(c, l)
 				c.Registry = registry
 			}, func(r *rig) {
@@ -80,7 +80,7 @@ func TestFailedCloseHookIsLoggedAsAnErrorWhateverEndsTheSession(t *testing.T) {
 	for name, end := range sessionEnds() {
 		t.Run(name, func(t *testing.T) {
 			var log strings.Builder
-			inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+			inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 				writesAtTheEnd(t, make([]byte, 5000), new([]byte))(c, l)
 				c.Logger = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Error})
 			}, func(r *rig) {
@@ -99,7 +99,7 @@ func TestFailedCloseHookIsLoggedAsAnErrorWhateverEndsTheSession(t *testing.T) {
 
 func TestStopRunsNoCloseHook(t *testing.T) {
 	var read []byte
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		writesAtTheEnd(t, []byte("goodbye"), &read)(c, l)
 		delete(l.Hooks, "session_stop")
 	}, func(r *rig) {
@@ -111,7 +111,7 @@ func TestStopRunsNoCloseHook(t *testing.T) {
 }
 
 func TestStopHooksOfABusyHomeDoNotDoubleTheTimeOfAStop(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		writesAtTheEnd(t, []byte("goodbye"), new([]byte))(c, l)
 		l.Slots = 1
 		c.Pools[0].Size = 1
@@ -133,7 +133,7 @@ func TestStopHooksOfABusyHomeDoNotDoubleTheTimeOfAStop(t *testing.T) {
 
 func TestResourcesOfABusyHomeEndBeforeTheirSessionGoesOn(t *testing.T) {
 	var read []byte
-	inBubble(t, alone(func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, alone(func(c *host.Config, l *drivertest.Launcher) {
 		writesAtTheEnd(t, []byte("goodbye"), &read)(c, l)
 		l.Slots = 1
 		l.Hooks["session_restore"] = takes(0)
@@ -158,9 +158,9 @@ func TestCloseHookThatItsWorkerFencesIsNotRepeated(t *testing.T) {
 	for _, name := range []string{"close", "expiry"} {
 		t.Run(name, func(t *testing.T) {
 			var runs atomic.Int32
-			inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+			inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 				writesAtTheEnd(t, nil, new([]byte))(c, l)
-				l.Hooks["session_close"] = func(context.Context, *hosttest.Call) ([]byte, error) { //nolint:unparam // the form of a hook
+				l.Hooks["session_close"] = func(context.Context, *drivertest.Call) ([]byte, error) { //nolint:unparam // the form of a hook
 					runs.Add(1)
 					return nil, driver.EpochFenced("s", 2, 1)
 				}
@@ -179,11 +179,11 @@ func TestCloseHookThatItsWorkerFencesIsNotRepeated(t *testing.T) {
 }
 
 // closesWithoutALease is a host whose workers refuse the close hook while hasLease is false.
-func closesWithoutALease(t *testing.T, hasLease *atomic.Bool, read *[]byte) func(*host.Config, *hosttest.Launcher) {
+func closesWithoutALease(t *testing.T, hasLease *atomic.Bool, read *[]byte) func(*host.Config, *drivertest.Launcher) {
 	t.Helper()
-	return func(c *host.Config, l *hosttest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		writesAtTheEnd(t, []byte("goodbye"), read)(c, l)
-		l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error {
+		l.OnStart = func(_ *drivertest.Worker, inv driver.Invocation) error {
 			if inv.Tool == driver.HookClose && !hasLease.Load() {
 				return driver.NoLease()
 			}

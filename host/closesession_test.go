@@ -8,7 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -113,7 +113,7 @@ func TestSessionClosedByItsOwnCallEndsAfterIt(t *testing.T) {
 }
 
 func TestSessionClosedByItsOwnCallEndsHoweverLongThatRuns(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) {
+	change := func(c *host.Config, _ *drivertest.Launcher) {
 		c.Pools[0].QueueTimeout = time.Second
 		c.CallTimeout = 3 * time.Second
 	}
@@ -146,8 +146,8 @@ func TestSessionOfAnotherNodeIsTerminatedThere(t *testing.T) {
 }
 
 func TestIdOfATerminatedSessionIsFreeAtOnceThoughItsHomeIsStillTold(t *testing.T) {
-	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){"session_close": takes(time.Second)}
+	change := func(_ *host.Config, l *drivertest.Launcher) {
+		l.Hooks = map[string]func(context.Context, *drivertest.Call) ([]byte, error){"session_close": takes(time.Second)}
 	}
 	inBubble(t, change, func(r *rig) {
 		r.must(driver.Request{Tool: "echo", Session: "s"})
@@ -160,7 +160,7 @@ func TestIdOfATerminatedSessionIsFreeAtOnceThoughItsHomeIsStillTold(t *testing.T
 }
 
 func TestSessionIsTerminatedHoweverLongItsCallsGoOn(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) {
+	change := func(c *host.Config, _ *drivertest.Launcher) {
 		one(c, nil)
 		c.CallTimeout = time.Second
 		c.Pools[0].CancelGrace = 10 * time.Second

@@ -8,11 +8,11 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-func roomy(_ *host.Config, l *hosttest.Launcher) { l.Slots = 4 }
+func roomy(_ *host.Config, l *drivertest.Launcher) { l.Slots = 4 }
 
 func (r *rig) all(calls []<-chan error) {
 	r.Helper()
@@ -25,7 +25,7 @@ func (r *rig) all(calls []<-chan error) {
 
 func TestCallsOfAConcurrentSessionRunBesideEachOther(t *testing.T) {
 	s := newSpy()
-	change := func(c *host.Config, l *hosttest.Launcher) { roomy(c, l); c.Registry = s }
+	change := func(c *host.Config, l *drivertest.Launcher) { roomy(c, l); c.Registry = s }
 	inBubble(t, change, func(r *rig) {
 		var calls []<-chan error
 		took := timed(func() {
@@ -93,7 +93,7 @@ func TestCloseThatIsGivenUpHoldsNobodyUp(t *testing.T) {
 }
 
 func TestConcurrentSessionInUseDoesNotExpire(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) { roomy(c, l); c.SessionTTL = 5 * time.Second }
+	change := func(c *host.Config, l *drivertest.Launcher) { roomy(c, l); c.SessionTTL = 5 * time.Second }
 	inBubble(t, change, func(r *rig) {
 		long := r.start(r.Context(), driver.Request{Tool: "busy", Session: "s", Concurrent: true})
 		r.must(driver.Request{Tool: "echo", Session: "s", MustExist: true})
@@ -107,7 +107,7 @@ func TestConcurrentSessionInUseDoesNotExpire(t *testing.T) {
 
 func TestOneCallOfAConcurrentSessionFindsItsNewHome(t *testing.T) {
 	s := newSpy()
-	change := func(c *host.Config, l *hosttest.Launcher) { roomy(c, l); c.Registry = s }
+	change := func(c *host.Config, l *drivertest.Launcher) { roomy(c, l); c.Registry = s }
 	inBubble(t, change, func(r *rig) {
 		home := r.opened(driver.Request{Session: "s", Concurrent: true})
 		r.launcher.Worker(home).Crash()

@@ -6,7 +6,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -40,7 +40,7 @@ func TestSessionOfAnMCPClientExpiresOnlyAfterItsConnection(t *testing.T) {
 }
 
 func TestChosenTimeToLiveHoldsForAConnectedMCPClient(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = time.Hour }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.SessionTTL = time.Hour }, func(r *rig) {
 		r.connectMCP("stays")
 		time.Sleep(61 * time.Minute)
 		r.fails(driver.Request{Tool: "echo", Session: "stays", MustExist: true}, errdefs.SessionExpired)

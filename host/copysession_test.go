@@ -9,7 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -52,7 +52,7 @@ func TestCopyHasTheCallsThatCameBeforeItAndNoLaterOne(t *testing.T) {
 }
 
 func TestCopyExpiresWithoutACall(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = time.Minute }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.SessionTTL = time.Minute }, func(r *rig) {
 		r.must(driver.Request{Tool: "echo", Session: "a"})
 		time.Sleep(40 * time.Second)
 		r.mustCopy("a", "b")
@@ -65,7 +65,7 @@ func TestCopyExpiresWithoutACall(t *testing.T) {
 }
 
 func TestCopyTakesTheIDOfASessionThatHasJustEnded(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = time.Minute }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.SessionTTL = time.Minute }, func(r *rig) {
 		r.must(driver.Request{Tool: "echo", Session: "b"})
 		time.Sleep(time.Minute + time.Millisecond) // It has expired, and no sweep has seen that.
 		r.must(driver.Request{Tool: "echo", Session: "a"})
@@ -80,7 +80,7 @@ func TestCopyTakesTheIDOfASessionThatHasJustEnded(t *testing.T) {
 }
 
 func TestRefusedCopyNamesTheCauseAndOpensNothing(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.MaxSessions = 2 }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.MaxSessions = 2 }, func(r *rig) {
 		r.must(driver.Request{Tool: "echo", Session: "a"})
 		running := r.start(r.Context(), driver.Request{Tool: "busy", Session: "b"})
 		for _, c := range []struct {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -74,7 +74,7 @@ func TestNestedCallWaitsWhereASlotWillComeFree(t *testing.T) {
 }
 
 func TestNestedCallWaitsForAWorkerThatStarts(t *testing.T) {
-	slow := func(c *host.Config, l *hosttest.Launcher) {
+	slow := func(c *host.Config, l *drivertest.Launcher) {
 		l.OnLaunch = func(_ context.Context, _ driver.Spec, n int) error {
 			time.Sleep(time.Duration(n-1) * time.Second)
 			return nil

@@ -8,11 +8,11 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-func shortCallTimeout(c *host.Config, _ *hosttest.Launcher) { c.CallTimeout = 200 * time.Millisecond }
+func shortCallTimeout(c *host.Config, _ *drivertest.Launcher) { c.CallTimeout = 200 * time.Millisecond }
 
 // wantOwnDeadline runs an operation that must wait for a call of the session s: first without a deadline, then with a late one.
 // It returns the error of the first attempt.
@@ -47,7 +47,7 @@ func TestOwnDeadlineOfACopyOrACloseHoldsInPlaceOfCallTimeout(t *testing.T) {
 }
 
 func TestOwnDeadlineOfACloseHoldsOnTheSessionsNode(t *testing.T) {
-	bubbleOfOwners(t, 2, func(_ string, c *host.Config, l *hosttest.Launcher) { shortCallTimeout(c, l) }, func(n *owners) {
+	bubbleOfOwners(t, 2, func(_ string, c *host.Config, l *drivertest.Launcher) { shortCallTimeout(c, l) }, func(n *owners) {
 		n.opened("s", "n1")
 		_ = n.rigs["n1"].wantOwnDeadline(func(ctx context.Context) error { return n.rigs["n2"].CloseSession(ctx, "s") })
 	})

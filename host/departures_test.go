@@ -19,6 +19,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/balance"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/internal/sessions"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -194,7 +195,7 @@ func (d *departureRun) record(t *testing.T) string {
 	d.adapter.onHook, d.adapter.endsWrite = d.onHook, true
 	d.registry, d.hooks = registry.NewLocal(0), map[driver.WorkerID]string{}
 	if d.inCluster {
-		d.nodes = newNodes(t, 2, func(_ string, c *host.Config, l *hosttest.Launcher) { d.configure(c, l) })
+		d.nodes = newNodes(t, 2, func(_ string, c *host.Config, l *drivertest.Launcher) { d.configure(c, l) })
 		d.rig = d.nodes.rigs["n1"]
 	} else {
 		d.rig = newRig(t, d.configure)
@@ -215,9 +216,9 @@ func (d *departureRun) record(t *testing.T) string {
 	return line
 }
 
-func (d *departureRun) configure(c *host.Config, l *hosttest.Launcher) {
+func (d *departureRun) configure(c *host.Config, l *drivertest.Launcher) {
 	d.adapter.adapter(d.rig)(c, l)
-	l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "long"}, Run: takes(12300 * time.Millisecond)})
+	l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "long"}, Run: takes(12300 * time.Millisecond)})
 	c.Logger = hclog.New(&hclog.LoggerOptions{Output: &d.log, Mutex: &d.mu, Level: hclog.Error})
 	if node, ok := c.Registry.(*hosttest.Node); ok {
 		c.Registry = nodeWithMemories{node, &d.records}
@@ -237,7 +238,7 @@ func (d *departureRun) moveByHand() error {
 
 // succeed starts the next host, with other code.
 func (d *departureRun) succeed() {
-	d.rig = newRig(d.T, func(c *host.Config, l *hosttest.Launcher) {
+	d.rig = newRig(d.T, func(c *host.Config, l *drivertest.Launcher) {
 		d.configure(c, l)
 		c.Pools[0].Command.Adapter = "next.py"
 	})
@@ -290,7 +291,7 @@ func (d *departureRun) finish(answer string) string {
 }
 
 // onHook notes a hook, and brings the trouble about on the session's first home.
-func (d *departureRun) onHook(name string, c *hosttest.Call) error {
+func (d *departureRun) onHook(name string, c *drivertest.Call) error {
 	if !d.note(name, c.Worker.Spec.Worker) {
 		return nil
 	}

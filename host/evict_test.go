@@ -7,14 +7,14 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // threads is one worker with several slots.
-func threads(slots int) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) { one(c, l); l.Slots = slots }
+func threads(slots int) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) { one(c, l); l.Slots = slots }
 }
 
 func TestNeighboursOfAStuckCallMayEndBeforeTheirWorkerIsKilled(t *testing.T) {
@@ -84,7 +84,7 @@ func TestStuckCallsDoNotWaitForEachOther(t *testing.T) {
 }
 
 func TestNoNeighbourGraceKillsAtOnce(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) { threads(2)(c, l); c.Pools[0].NeighbourGrace = -1 }
+	change := func(c *host.Config, l *drivertest.Launcher) { threads(2)(c, l); c.Pools[0].NeighbourGrace = -1 }
 	inBubble(t, change, func(r *rig) {
 		c := r.open(driver.Request{Tool: "stuck"})
 		other := r.start(r.Context(), driver.Request{Tool: "busy"})

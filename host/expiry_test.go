@@ -11,7 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -35,7 +35,7 @@ func (r *rig) wantOpen(want int) {
 }
 
 func TestSteadyStreamOfNewSessionsIsNeverRefused(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.SessionTTL, c.MaxSessions = 5*time.Minute, 3002 }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.SessionTTL, c.MaxSessions = 5*time.Minute, 3002 }, func(r *rig) {
 		for i := range 10 * 60 * 10 {
 			r.must(driver.Request{Tool: "echo", Session: driver.SessionID(fmt.Sprint(i))})
 			time.Sleep(time.Second / 10)
@@ -64,7 +64,7 @@ func (s slowCloses) CloseSession(ctx context.Context, id driver.SessionID, expir
 }
 
 func TestExpiredSessionsShareTheirWaitsForTheRegistry(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Registry = slowCloses{registry.NewLocal(0)} }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.Registry = slowCloses{registry.NewLocal(0)} }, func(r *rig) {
 		r.wave("echo", "s", 2000)
 		time.Sleep(time.Hour + 100*time.Millisecond)
 		r.wantOpen(0)
@@ -90,7 +90,7 @@ func TestSessionsOfARemovedPoolAllExpireInTime(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
 		r.wave("echo", "s", 600)
-		next := r.restart(s, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Name = "other" })
+		next := r.restart(s, func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Name = "other" })
 		time.Sleep(time.Hour + time.Second)
 		next.wantOpen(0)
 	})
@@ -114,7 +114,7 @@ func TestFailedExpiryOfASessionWithoutAPoolIsTriedAgainSoon(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
 		r.must(driver.Request{Tool: "echo", Session: "s"})
-		next := r.restart(s, func(c *host.Config, _ *hosttest.Launcher) {
+		next := r.restart(s, func(c *host.Config, _ *drivertest.Launcher) {
 			c.Pools[0].Name, c.Registry = "other", lateCloses{s.Local, time.Now().Add(time.Hour + 10*time.Second)}
 		})
 		time.Sleep(time.Hour + time.Minute)
@@ -125,7 +125,7 @@ func TestFailedExpiryOfASessionWithoutAPoolIsTriedAgainSoon(t *testing.T) {
 func TestBacklogOfCloseHooksLosesNoneAndHoldsUpNoCall(t *testing.T) {
 	const sessions, hookTakes = 500, time.Second
 	d := &diary{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		d.hooked("close")(c, l)
 		c.MaxSessions, c.Pools[0].QueueSize = sessions, 4
 	}, func(r *rig) {
@@ -147,13 +147,13 @@ func TestBacklogOfCloseHooksLosesNoneAndHoldsUpNoCall(t *testing.T) {
 func TestSleepersThatWaitForTheirLastWakeCountAgainstNoLimit(t *testing.T) {
 	const sessions = 100
 	var closed atomic.Int64
-	k := &keeping{onHook: func(name string, c *hosttest.Call) error {
+	k := &keeping{onHook: func(name string, c *drivertest.Call) error {
 		if name == "close" && strings.HasPrefix(string(c.Session), "old") && closed.Add(1) > sessions { // The first are of the sleep.
 			time.Sleep(time.Second)
 		}
 		return nil
 	}}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		k.adapter(nil)(c, l)
 		sleepAfter(10 * time.Second)(c)
 		c.Pools[0].Size, c.MaxSessions, c.SessionTTL = 2, sessions, 5*time.Minute
@@ -180,7 +180,7 @@ func (r *rig) someSession(id driver.SessionID) driver.SessionID {
 func TestExpiredSessionsWhoseHooksFallBehindAreBounded(t *testing.T) {
 	const most = 20
 	d := &diary{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		d.hooked("close")(c, l)
 		c.MaxSessions, c.SessionTTL, c.Pools[0].Size, l.Slots = most, time.Millisecond, 1, 64
 	}, func(r *rig) {
@@ -195,7 +195,7 @@ func TestExpiredSessionsWhoseHooksFallBehindAreBounded(t *testing.T) {
 
 func TestCloseHookOfAnExpiredSessionOutwaitsALongCall(t *testing.T) {
 	d := &diary{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		d.hooked("close")(c, l)
 		c.SessionTTL, c.Pools[0].Size = time.Second, 1
 	}, func(r *rig) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -27,8 +27,8 @@ type starts struct {
 	at    []time.Time
 }
 
-func (s *starts) hook(l *hosttest.Launcher) {
-	l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error {
+func (s *starts) hook(l *drivertest.Launcher) {
+	l.OnStart = func(_ *drivertest.Worker, inv driver.Invocation) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.order, s.at = append(s.order, string(inv.Payload)), append(s.at, time.Now())
@@ -43,9 +43,9 @@ func (s *starts) all() []string {
 }
 
 // quick is a pool of a 10 ms tool; beyond that, change alters it.
-func quick(s *starts, change func(*pool.Config)) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "quick"}, Run: takes(10 * time.Millisecond)})
+func quick(s *starts, change func(*pool.Config)) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "quick"}, Run: takes(10 * time.Millisecond)})
 		c.Pools[0].QueueTimeout = time.Minute
 		if change != nil {
 			change(&c.Pools[0])
@@ -245,7 +245,7 @@ func TestNestedCallsGoBeforeNewOnes(t *testing.T) {
 }
 
 func TestFullQueueIsToldOnceASecond(t *testing.T) {
-	full := func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size, c.Pools[0].QueueSize = 1, -1 }
+	full := func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Size, c.Pools[0].QueueSize = 1, -1 }
 	inBubble(t, full, func(r *rig) {
 		r.start(r.Context(), driver.Request{Tool: "busy"})
 		for range 250 {

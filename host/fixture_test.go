@@ -9,7 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -20,21 +20,21 @@ type rig struct {
 	*testing.T
 
 	*host.Host
-	launcher *hosttest.Launcher
+	launcher *drivertest.Launcher
 	stop     func() error // ends Run and waits for it; safe to call twice
 	hasLeft  bool         // it has ended as in an upgrade
 }
 
 // inBubble runs a test on a host with one pool, ml, of two workers with one slot
 // each; change alters that.
-func inBubble(t *testing.T, change func(*host.Config, *hosttest.Launcher), test func(r *rig)) {
+func inBubble(t *testing.T, change func(*host.Config, *drivertest.Launcher), test func(r *rig)) {
 	t.Helper()
 	t.Parallel()
 	inBubbleNow(t, change, test)
 }
 
 // inBubbleNow is inBubble for a test with several bubbles, one after the other.
-func inBubbleNow(t *testing.T, change func(*host.Config, *hosttest.Launcher), test func(r *rig)) {
+func inBubbleNow(t *testing.T, change func(*host.Config, *drivertest.Launcher), test func(r *rig)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, change)
@@ -49,9 +49,9 @@ func inBubbleNow(t *testing.T, change func(*host.Config, *hosttest.Launcher), te
 	})
 }
 
-func newRig(t *testing.T, change func(*host.Config, *hosttest.Launcher), beforeRun ...func(*host.Host)) *rig {
+func newRig(t *testing.T, change func(*host.Config, *drivertest.Launcher), beforeRun ...func(*host.Host)) *rig {
 	t.Helper()
-	l := &hosttest.Launcher{Tools: tools()}
+	l := &drivertest.Launcher{Tools: tools()}
 	cfg := host.Config{
 		Node:     "n1",
 		Launcher: l,
@@ -89,24 +89,24 @@ func newRig(t *testing.T, change func(*host.Config, *hosttest.Launcher), beforeR
 // tools are what the fake workers offer: echo gives its payload back, work takes
 // a second, busy takes ten, stuck ignores its cancel, count yields three chunks,
 // crash kills its worker, ask calls the host tool that its payload names.
-func tools() []hosttest.Tool {
-	plain := func(name string, run func(ctx context.Context, c *hosttest.Call) ([]byte, error)) hosttest.Tool {
-		return hosttest.Tool{Tool: driver.Tool{Name: name}, Run: run}
+func tools() []drivertest.Tool {
+	plain := func(name string, run func(ctx context.Context, c *drivertest.Call) ([]byte, error)) drivertest.Tool {
+		return drivertest.Tool{Tool: driver.Tool{Name: name}, Run: run}
 	}
-	return []hosttest.Tool{
-		plain("echo", func(_ context.Context, c *hosttest.Call) ([]byte, error) { return c.Payload, nil }),
+	return []drivertest.Tool{
+		plain("echo", func(_ context.Context, c *drivertest.Call) ([]byte, error) { return c.Payload, nil }),
 		plain("short", takes(100*time.Millisecond)),
 		plain("work", takes(time.Second)),
 		plain("busy", takes(10*time.Second)),
-		plain("stuck", func(_ context.Context, c *hosttest.Call) ([]byte, error) { <-c.Killed(); return nil, nil }),
-		plain("crash", func(_ context.Context, c *hosttest.Call) ([]byte, error) { c.Worker.Crash(); return nil, nil }),
-		plain("fail", func(context.Context, *hosttest.Call) ([]byte, error) {
+		plain("stuck", func(_ context.Context, c *drivertest.Call) ([]byte, error) { <-c.Killed(); return nil, nil }),
+		plain("crash", func(_ context.Context, c *drivertest.Call) ([]byte, error) { c.Worker.Crash(); return nil, nil }),
+		plain("fail", func(context.Context, *drivertest.Call) ([]byte, error) {
 			return nil, errdefs.New(errdefs.PythonException, "ValueError: no")
 		}),
-		plain("ask", func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		plain("ask", func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 			return c.Host(ctx, string(c.Payload), nil)
 		}),
-		{Tool: driver.Tool{Name: "count", Stream: true}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		{Tool: driver.Tool{Name: "count", Stream: true}, Run: func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 			for _, b := range []string{"1", "2", "3"} {
 				if err := c.Emit(ctx, []byte(b)); err != nil {
 					return nil, err
@@ -114,7 +114,7 @@ func tools() []hosttest.Tool {
 			}
 			return nil, nil
 		}},
-		{Tool: driver.Tool{Name: "join", InputStream: "parts"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		{Tool: driver.Tool{Name: "join", InputStream: "parts"}, Run: func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 			var all []byte
 			for {
 				b, err := c.Next(ctx)
@@ -127,8 +127,8 @@ func tools() []hosttest.Tool {
 	}
 }
 
-func takes(d time.Duration) func(context.Context, *hosttest.Call) ([]byte, error) {
-	return func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+func takes(d time.Duration) func(context.Context, *drivertest.Call) ([]byte, error) {
+	return func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		select {
 		case <-time.After(d):
 			return c.Payload, nil
@@ -222,4 +222,4 @@ func timed(f func()) time.Duration {
 	return time.Since(t0)
 }
 
-func one(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size = 1 }
+func one(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Size = 1 }

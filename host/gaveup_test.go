@@ -8,23 +8,23 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // stubborn is fuse with one worker, and two tools that only a kill ends.
-func stubborn(c *host.Config, l *hosttest.Launcher) {
+func stubborn(c *host.Config, l *drivertest.Launcher) {
 	threads(1)(c, l)
 	fuse(c, l)
 	c.Pools[0].Barrier.ExitCodes, c.Pools[0].Barrier.Taint = []int{137}, time.Minute
-	run := func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+	run := func(_ context.Context, c *drivertest.Call) ([]byte, error) {
 		<-c.Killed()
 		return nil, context.Canceled
 	}
 	l.Tools = append(l.Tools,
-		hosttest.Tool{Tool: driver.Tool{Name: "limited", Timeout: time.Minute}, Run: run},
-		hosttest.Tool{Tool: driver.Tool{Name: "killable", Cancel: "kill"}, Run: run})
+		drivertest.Tool{Tool: driver.Tool{Name: "limited", Timeout: time.Minute}, Run: run},
+		drivertest.Tool{Tool: driver.Tool{Name: "killable", Cancel: "kill"}, Run: run})
 }
 
 func TestCallersThatGiveUpNeverCloseThePool(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -141,7 +142,7 @@ func TestSessionWhoseHookFailsToSaveMovesAllTheSame(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDiaries(2)
-			bubbleOfOwners(t, 2, func(id string, c *host.Config, l *hosttest.Launcher) {
+			bubbleOfOwners(t, 2, func(id string, c *host.Config, l *drivertest.Launcher) {
 				d.hooked("save", "restore")(id, c, l)
 				if id == "n1" || name == "large" { // n2 refuses the bytes, and there is no store of checkpoints.
 					change(d[id], c)
@@ -170,10 +171,10 @@ func TestEveryPlannedMoveWaitsForABusyWorker(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDiaries(2)
-			bubbleOfOwners(t, 2, func(id string, c *host.Config, l *hosttest.Launcher) {
+			bubbleOfOwners(t, 2, func(id string, c *host.Config, l *drivertest.Launcher) {
 				d.hooked("save", "restore")(id, c, l)
 				c.Pools[0].Size = 1
-				l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "report"}, Run: takes(20 * time.Second)})
+				l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "report"}, Run: takes(20 * time.Second)})
 			}, func(n *owners) {
 				n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 				busy := n.rigs["n1"].start(n.Context(), driver.Request{Tool: "report"})
@@ -201,7 +202,7 @@ func TestMoveByHandIsRefusedIfALimitWouldDropWhatIsSaved(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDiaries(2)
-			bubbleOfOwners(t, 2, func(id string, cfg *host.Config, l *hosttest.Launcher) {
+			bubbleOfOwners(t, 2, func(id string, cfg *host.Config, l *drivertest.Launcher) {
 				d.hooked("save", "restore")(id, cfg, l)
 				if id == c.node {
 					c.change(d[id], cfg)
@@ -227,7 +228,7 @@ func TestMoveWithoutSaveAcceptsTheLossOfWhatExceedsALimit(t *testing.T) {
 	for _, limited := range []string{"n1", "n2"} {
 		t.Run(limited, func(t *testing.T) {
 			d := newDiaries(2)
-			bubbleOfOwners(t, 2, func(id string, cfg *host.Config, l *hosttest.Launcher) {
+			bubbleOfOwners(t, 2, func(id string, cfg *host.Config, l *drivertest.Launcher) {
 				d.hooked("save", "restore")(id, cfg, l)
 				cfg.MoveWithoutSave = true
 				if id == limited {
@@ -248,9 +249,9 @@ func TestMoveWithoutSaveAcceptsTheLossOfWhatExceedsALimit(t *testing.T) {
 }
 
 func TestStuckSaveEndsBeforeTheSessionMoves(t *testing.T) {
-	bubbleOfOwners(t, 2, func(_ string, c *host.Config, l *hosttest.Launcher) {
+	bubbleOfOwners(t, 2, func(_ string, c *host.Config, l *drivertest.Launcher) {
 		c.SaveTimeout = time.Second
-		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){
+		l.Hooks = map[string]func(context.Context, *drivertest.Call) ([]byte, error){
 			"session_save": untilKilled,
 		}
 	}, func(n *owners) {
@@ -301,7 +302,7 @@ func TestCallsWaitUntilItIsKnownWhetherTheirSessionHasMoved(t *testing.T) {
 	for name, made := range map[string]bool{"made": true, "not made": false} {
 		t.Run(name, func(t *testing.T) {
 			var f *fickle
-			bubbleOfOwners(t, 2, func(id string, c *host.Config, _ *hosttest.Launcher) {
+			bubbleOfOwners(t, 2, func(id string, c *host.Config, _ *drivertest.Launcher) {
 				if id == "n1" {
 					node, _ := c.Registry.(*hosttest.Node)
 					f = &fickle{Node: node}
@@ -408,10 +409,10 @@ func TestHandOverEndsWithItsContext(t *testing.T) {
 }
 
 func TestEndOfAHandOverKillsNoWorkerForASlowSaveHook(t *testing.T) {
-	bubbleOfOwners(t, 2, func(_ string, c *host.Config, l *hosttest.Launcher) {
+	bubbleOfOwners(t, 2, func(_ string, c *host.Config, l *drivertest.Launcher) {
 		c.SaveWait = 15 * time.Minute
-		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){
-			"session_save": func(context.Context, *hosttest.Call) ([]byte, error) { //nolint:unparam // A hook has this type.
+		l.Hooks = map[string]func(context.Context, *drivertest.Call) ([]byte, error){
+			"session_save": func(context.Context, *drivertest.Call) ([]byte, error) { //nolint:unparam // A hook has this type.
 				time.Sleep(30 * time.Second)
 				return []byte{0xc0}, nil // None
 			},

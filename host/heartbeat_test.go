@@ -10,7 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -24,12 +24,12 @@ type deaf struct {
 	probes atomic.Int64
 }
 
-func (d *deaf) pool(beat pool.Heartbeat) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
+func (d *deaf) pool(beat pool.Heartbeat) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		one(c, l)
 		c.Pools[0].Heartbeat = beat
 		c.CallTimeout = time.Hour
-		l.OnProbe = func(ctx context.Context, w *hosttest.Worker) (time.Duration, error) {
+		l.OnProbe = func(ctx context.Context, w *drivertest.Worker) (time.Duration, error) {
 			d.probes.Add(1)
 			switch {
 			case d.paused.Load():
@@ -90,9 +90,9 @@ func TestFailedProbeIsNoDeath(t *testing.T) {
 
 func TestBusyWorkerMayLeaveProbesUnanswered(t *testing.T) {
 	var d deaf
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.pool(pool.Heartbeat{})(c, l)
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "gil"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "gil"}, Run: func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 			d.silent.Store(true)
 			defer d.silent.Store(false)
 			return takes(60*time.Second)(ctx, c)
@@ -174,11 +174,11 @@ func TestHeartbeatCanBeSwitchedOff(t *testing.T) {
 }
 
 func TestHangsOpenTheBreaker(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		one(c, l)
 		c.Pools[0].Breaker.Threshold = 2
 		c.Pools[0].Heartbeat = pool.Heartbeat{Interval: time.Second, Timeout: time.Second}
-		l.OnProbe = func(ctx context.Context, _ *hosttest.Worker) (time.Duration, error) {
+		l.OnProbe = func(ctx context.Context, _ *drivertest.Worker) (time.Duration, error) {
 			<-ctx.Done()
 			return 0, ctx.Err()
 		}

@@ -8,16 +8,16 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-func waitsLong(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].QueueTimeout = time.Minute }
+func waitsLong(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].QueueTimeout = time.Minute }
 
 func TestCallsFollowTheirSessionToItsNextHome(t *testing.T) {
 	d := &diary{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		d.hooked("open", "restore")(c, l)
 		waitsLong(c, l)
 		c.Pools[0].Size = 3
@@ -46,7 +46,7 @@ func TestCallsFollowTheirSessionToItsNextHome(t *testing.T) {
 }
 
 func TestFullQueueRefusesNoCallThatFollowsItsSession(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		waitsLong(c, l)
 		c.Pools[0].Size, c.Pools[0].QueueSize, c.Pools[0].Affinity = 1, 3, driver.AffinityHome
 		l.OnLaunch = launchTakes(time.Second)
@@ -66,7 +66,7 @@ func TestFullQueueRefusesNoCallThatFollowsItsSession(t *testing.T) {
 }
 
 func TestCallOfAHomeWaitsNoLongerThanTheQueueTimeout(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Affinity = driver.AffinityHome }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Affinity = driver.AffinityHome }, func(r *rig) {
 		home := r.opened(driver.Request{Session: "s"})
 		r.occupyAlone(home)
 		took := timed(func() { r.fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.QueueTimeout) })
@@ -83,7 +83,7 @@ func TestCallOfAHomeWaitsNoLongerThanTheQueueTimeout(t *testing.T) {
 // TestCallNestedInItsHomesOnlySlotRunsElsewhere has a call wait for the slot that its own
 // caller holds. With the affinity hint it has always run.
 func TestCallNestedInItsHomesOnlySlotRunsElsewhere(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Affinity = driver.AffinityHome }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Affinity = driver.AffinityHome }, func(r *rig) {
 		r.ready()
 		home := r.opened(driver.Request{Session: "s", Concurrent: true})
 		r.offer("nest", true, func(ctx context.Context, _ []byte) ([]byte, error) {
@@ -119,7 +119,7 @@ func TestAffinityIsTheCallsThenTheConfiguredThenTheAdapters(t *testing.T) {
 		"later adapter, with hooks": {adapter: "later", hooks: true, want: home},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(cfg *host.Config, l *hosttest.Launcher) {
+			inBubble(t, func(cfg *host.Config, l *drivertest.Launcher) {
 				if c.hooks {
 					(&diary{}).hooked("open")(cfg, l)
 				}
@@ -144,7 +144,7 @@ func (s slowRegistry) OpenSession(ctx context.Context, x driver.Session) (driver
 
 func TestSessionThatOpensWhileItsHomeIsReplacedIsHandedOverToo(t *testing.T) {
 	m := &remembering{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		alone(m.adapter)(c, l)
 		c.Registry = slowRegistry{registry.NewLocal(0)}
 	}, func(r *rig) {

@@ -15,7 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -28,7 +28,7 @@ type diary struct {
 	take  time.Duration    // that a hook takes
 }
 
-func (d *diary) note(c *hosttest.Call, what string) {
+func (d *diary) note(c *drivertest.Call, what string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.lines = append(d.lines, fmt.Sprintf("%s %s", what, c.Session))
@@ -59,8 +59,8 @@ func (d *diary) slow(t time.Duration) {
 }
 
 // hook is a hook that notes what it was given.
-func (d *diary) hook(name string) func(context.Context, *hosttest.Call) ([]byte, error) {
-	return func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+func (d *diary) hook(name string) func(context.Context, *drivertest.Call) ([]byte, error) {
+	return func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		var in map[string]any
 		if err := msgpack.Unmarshal(c.Payload, &in); err != nil {
 			return nil, err
@@ -89,13 +89,13 @@ func (d *diary) hook(name string) func(context.Context, *hosttest.Call) ([]byte,
 }
 
 // hooked is a host whose adapter has these hooks, and a tool that notes its calls.
-func (d *diary) hooked(hooks ...string) func(*host.Config, *hosttest.Launcher) {
-	return func(_ *host.Config, l *hosttest.Launcher) {
-		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){}
+func (d *diary) hooked(hooks ...string) func(*host.Config, *drivertest.Launcher) {
+	return func(_ *host.Config, l *drivertest.Launcher) {
+		l.Hooks = map[string]func(context.Context, *drivertest.Call) ([]byte, error){}
 		for _, h := range hooks {
 			l.Hooks["session_"+h] = d.hook(h)
 		}
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "noted"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "noted"}, Run: func(_ context.Context, c *drivertest.Call) ([]byte, error) {
 			d.note(c, "noted")
 			return nil, nil
 		}})
@@ -109,8 +109,8 @@ func (d *diary) want(r *rig, want ...string) {
 	}
 }
 
-func alone(change func(*host.Config, *hosttest.Launcher)) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
+func alone(change func(*host.Config, *drivertest.Launcher)) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		change(c, l)
 		c.Pools[0].Size = 1
 	}
@@ -147,7 +147,7 @@ func TestFailedOpenHookFailsTheCallAndIsTriedAgain(t *testing.T) {
 func TestNewHomeIsGivenTheStateOnce(t *testing.T) {
 	d := &diary{}
 	registry := registry.NewLocal(0)
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { d.hooked("open", "restore")(c, l); c.Registry = registry }, func(r *rig) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) { d.hooked("open", "restore")(c, l); c.Registry = registry }, func(r *rig) {
 		c := r.open(driver.Request{Tool: "noted", Session: "s"})
 		_, _ = c.Recv(r.Context())
 		s, _ := registry.Session(r.Context(), "s")
@@ -165,9 +165,9 @@ func TestNewHomeIsGivenTheStateOnce(t *testing.T) {
 
 func TestHookWhoseWorkerDiesIsRunOnAnother(t *testing.T) {
 	d := &diary{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		d.hooked("open", "restore")(c, l)
-		l.Hooks["session_open"] = func(ctx context.Context, call *hosttest.Call) ([]byte, error) {
+		l.Hooks["session_open"] = func(ctx context.Context, call *drivertest.Call) ([]byte, error) {
 			if d.note(call, "open"); call.Worker == l.Workers()[0] || call.Worker == l.Workers()[1] {
 				call.Worker.Crash()
 			}
@@ -213,7 +213,7 @@ func (r *rig) busyOn(id driver.WorkerID) {
 
 func TestConcurrentCallsWaitForOneHook(t *testing.T) {
 	d := &diary{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { alone(d.hooked("open"))(c, l); l.Slots = 4 }, func(r *rig) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) { alone(d.hooked("open"))(c, l); l.Slots = 4 }, func(r *rig) {
 		d.slow(time.Second)
 		var all []<-chan error
 		for range 3 {
@@ -231,11 +231,11 @@ func TestConcurrentCallsWaitForOneHook(t *testing.T) {
 
 func TestConcurrentCallsTryTheHookOneAfterTheOther(t *testing.T) {
 	var tried, under, most atomic.Int64
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		one(c, l)
 		l.Slots = 4
-		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){
-			"session_open": func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Hooks = map[string]func(context.Context, *drivertest.Call) ([]byte, error){
+			"session_open": func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 				most.Store(max(most.Load(), under.Add(1)))
 				defer under.Add(-1)
 				if _, err := takes(time.Second)(ctx, c); err != nil || tried.Add(1) > 2 {
@@ -266,10 +266,10 @@ func TestHookThatCallsItsOwnSessionIsACycle(t *testing.T) {
 	t.Parallel()
 	for _, concurrent := range []bool{false, true} {
 		t.Run(fmt.Sprint(concurrent), func(t *testing.T) {
-			inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+			inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 				l.Slots = 4
-				l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){
-					"session_open": func(ctx context.Context, c *hosttest.Call) ([]byte, error) { return c.Host(ctx, "again", nil) },
+				l.Hooks = map[string]func(context.Context, *drivertest.Call) ([]byte, error){
+					"session_open": func(ctx context.Context, c *drivertest.Call) ([]byte, error) { return c.Host(ctx, "again", nil) },
 				}
 			}, func(r *rig) {
 				_, err := r.Offer(host.HostTool{Tool: driver.Tool{Name: "again"}, Exposed: true, Func: func(ctx context.Context, _ []byte) ([]byte, error) {
@@ -288,9 +288,9 @@ func TestHookThatCallsItsOwnSessionIsACycle(t *testing.T) {
 }
 
 func TestStuckHookFreesItsCallerAndThenItsWorkerIsKilled(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		one(c, l)
-		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){
+		l.Hooks = map[string]func(context.Context, *drivertest.Call) ([]byte, error){
 			"session_open": untilKilled,
 		}
 	}, func(r *rig) {
@@ -317,7 +317,7 @@ func TestStuckHookFreesItsCallerAndThenItsWorkerIsKilled(t *testing.T) {
 
 func TestHookIsBoundedByStartTimeout(t *testing.T) {
 	d := &diary{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		d.hooked("open")(c, l)
 		c.Pools[0].StartTimeout = 2 * time.Second
 	}, func(r *rig) {
@@ -366,7 +366,7 @@ func TestCloseOfABusyHomesSessionGivesUp(t *testing.T) {
 
 func TestHomeIsToldOfAnExpiry(t *testing.T) {
 	d := &diary{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		d.hooked("open", "close")(c, l)
 		c.SessionTTL = time.Minute
 	}, func(r *rig) {
@@ -378,7 +378,7 @@ func TestHomeIsToldOfAnExpiry(t *testing.T) {
 
 func TestHomeIsToldOfAnExpiryBeforeTheIdIsOpenedAnew(t *testing.T) {
 	d := &diary{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		d.hooked("open", "restore", "close")(c, l)
 		c.SessionTTL = time.Minute
 	}, func(r *rig) {
@@ -395,7 +395,7 @@ func TestHomeIsToldOfAnExpiryBeforeTheIdIsOpenedAnew(t *testing.T) {
 
 func TestExpiredSessionOfABusyHomeHoldsItsIdUpForShort(t *testing.T) {
 	d := &diary{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		d.hooked("close")(c, l)
 		c.SessionTTL = time.Second
 	}, func(r *rig) {
@@ -437,8 +437,8 @@ func TestHooksThatAWorkerHasNotAreNotCalled(t *testing.T) {
 }
 
 func TestReservedNamesOfAnAdapterAreRefused(t *testing.T) {
-	inBubble(t, func(_ *host.Config, l *hosttest.Launcher) {
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "snakepit.session.open"}})
+	inBubble(t, func(_ *host.Config, l *drivertest.Launcher) {
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "snakepit.session.open"}})
 	}, func(r *rig) {
 		e := r.wantReason(r.Ready(r.Context()), errdefs.StartFailed)
 		synctest.Wait() // Ready tells of the first worker, and the others may still be stopping
@@ -461,8 +461,8 @@ func TestHooksCannotBeCalled(t *testing.T) {
 func TestCallsSayTheirEpochAndWhetherTheyAreAway(t *testing.T) {
 	var mu sync.Mutex
 	var seen []driver.Invocation
-	inBubble(t, func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error {
+	inBubble(t, func(_ *host.Config, l *drivertest.Launcher) {
+		l.OnStart = func(_ *drivertest.Worker, inv driver.Invocation) error {
 			mu.Lock()
 			defer mu.Unlock()
 			seen = append(seen, inv)
@@ -510,7 +510,7 @@ func TestStrictSessionsPinTheirHome(t *testing.T) {
 	})
 }
 
-func untilKilled(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+func untilKilled(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 	<-c.Killed()
 	return []byte("too late"), ctx.Err()
 }

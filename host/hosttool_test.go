@@ -16,7 +16,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -35,7 +35,7 @@ func says(text string) func(context.Context, []byte) ([]byte, error) {
 }
 
 func TestHostToolNeverGetsTheSessionOfAnotherCallWithTheSameID(t *testing.T) {
-	oneWorker := func(c *host.Config, l *hosttest.Launcher) { c.Pools[0].Size, l.Slots = 1, 2 }
+	oneWorker := func(c *host.Config, l *drivertest.Launcher) { c.Pools[0].Size, l.Slots = 1, 2 }
 	inBubble(t, oneWorker, func(r *rig) {
 		r.offer("whose", true, func(ctx context.Context, _ []byte) ([]byte, error) {
 			time.Sleep(time.Second)
@@ -131,7 +131,7 @@ func TestPanicInAHostToolFailsOneCall(t *testing.T) {
 }
 
 func TestHostToolsOfWorkersAreBounded(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) { c.HostToolLimit, l.Slots = 2, 2 }
+	change := func(c *host.Config, l *drivertest.Launcher) { c.HostToolLimit, l.Slots = 2, 2 }
 	inBubble(t, change, func(r *rig) {
 		r.offer("slow", true, func(ctx context.Context, _ []byte) ([]byte, error) { <-ctx.Done(); return nil, ctx.Err() })
 		for range 2 {
@@ -166,7 +166,7 @@ func TestNestedCallSharesTheDeadline(t *testing.T) {
 }
 
 func TestNestedCallOfItsAncestorsSessionFailsAtOnce(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size = 3 }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Size = 3 }, func(r *rig) {
 		r.offer("same", true, func(ctx context.Context, _ []byte) ([]byte, error) {
 			return r.do(ctx, driver.Request{Tool: "echo", Session: "s"})
 		})
@@ -201,7 +201,7 @@ func TestNestedCallsMayRunWhileTheHostDrains(t *testing.T) {
 }
 
 func TestRunWaitsForHostToolsOfGoCallers(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) { c.ShutdownTimeout = time.Second }
+	change := func(c *host.Config, _ *drivertest.Launcher) { c.ShutdownTimeout = time.Second }
 	inBubble(t, change, func(r *rig) {
 		var ended atomic.Bool
 		r.offer("tidy", false, func(ctx context.Context, _ []byte) ([]byte, error) {
@@ -230,7 +230,7 @@ func TestErrorOfAHostToolIsFoundInItsOwnProcess(t *testing.T) {
 }
 
 func TestHostToolThatEndsItsGoroutineGivesItsPlaceBack(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) { c.HostToolLimit = 1 }
+	change := func(c *host.Config, _ *drivertest.Launcher) { c.HostToolLimit = 1 }
 	inBubble(t, change, func(r *rig) {
 		r.offer("exit", true, func(context.Context, []byte) ([]byte, error) { runtime.Goexit(); return nil, nil })
 		took := timed(func() {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -27,8 +27,8 @@ const forMCP = "mcp-0123456789abcdef0123456789"
 const withUUID = "mcp-6f1c2b0e8d4a4f7b9c3e5a7d1b2f4c68"
 
 // keptIn gives a host the adapter of k, and a registry that the test can write to.
-func keptIn(registry *registry.Local, k *keeping, changes ...func(*host.Config)) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
+func keptIn(registry *registry.Local, k *keeping, changes ...func(*host.Config)) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		k.adapter(nil)(c, l)
 		c.Registry = registry
 		for _, change := range changes {
@@ -100,7 +100,7 @@ func TestWithoutATTLOnlySessionsWithoutDataAndThoseOfMCPExpire(t *testing.T) {
 func TestIdleSessionIsKeptIfItsSaveHookGivesBytes(t *testing.T) {
 	var mu sync.Mutex // guards closes
 	closes := map[driver.SessionID]string{}
-	k := &keeping{onHook: func(name string, c *hosttest.Call) error {
+	k := &keeping{onHook: func(name string, c *drivertest.Call) error {
 		mu.Lock()
 		defer mu.Unlock()
 		switch {
@@ -138,7 +138,7 @@ func TestIdleStrictSessionGivesUpOnlyAWorkerOfItsOwnAndGoesOn(t *testing.T) {
 	t.Parallel()
 	for _, hasOwnWorker := range []bool{false, true} {
 		registry := registry.NewLocal(0)
-		inBubbleNow(t, func(c *host.Config, _ *hosttest.Launcher) {
+		inBubbleNow(t, func(c *host.Config, _ *drivertest.Launcher) {
 			c.Registry, c.Pools[0].Settings.PerSession = registry, hasOwnWorker
 		}, func(r *rig) {
 			call := driver.Request{Tool: "echo", Session: "s", Affinity: driver.AffinityStrictQueue}
@@ -180,7 +180,7 @@ func TestSessionTTLHoldsForSessionsThatExist(t *testing.T) {
 
 func TestDefaultHourInAStoredRecordDeletesNoData(t *testing.T) {
 	registry := registry.NewLocal(0)
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) {
 		c.Registry = registry
 		for id, ttl := range map[driver.SessionID]time.Duration{"ml-data": time.Hour, "ml-empty": time.Hour, "gone-data": time.Hour, "gone-empty": 0, "gone-chosen": day} {
 			pool, kind, _ := strings.Cut(string(id), "-")
@@ -208,7 +208,7 @@ func TestDefaultHourInAStoredRecordDeletesNoData(t *testing.T) {
 }
 
 func TestOneTokenGetsHalfOfTheSessions(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.MaxSessions = 20 }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.MaxSessions = 20 }, func(r *rig) {
 		of := func(caller string, n int) driver.Request {
 			return driver.Request{Tool: "echo", Caller: caller, Session: driver.SessionID(fmt.Sprint("ann/", n))}
 		}
@@ -233,7 +233,7 @@ func TestOneTokenGetsHalfOfTheSessions(t *testing.T) {
 }
 
 func TestSessionsThatATokenOpensAtOnceFillItsShareExactly(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.MaxSessions, c.Pools[0].Size = 40, 8 }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.MaxSessions, c.Pools[0].Size = 40, 8 }, func(r *rig) {
 		var all sync.WaitGroup
 		for n := range 30 {
 			all.Go(func() {
@@ -264,7 +264,7 @@ func TestIdleSessionIsKeptWhileAStopWaitsForIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		stored := &waitingJobs{}
-		r := newRig(t, func(c *host.Config, _ *hosttest.Launcher) {
+		r := newRig(t, func(c *host.Config, _ *drivertest.Launcher) {
 			c.StoredJobs = func(*host.Host, jobs.Lookups) jobs.Stored { return stored }
 		})
 		r.must(driver.Request{Tool: "echo", Session: "planned"})

@@ -11,7 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -72,8 +72,8 @@ func TestHostToolWithAnIDDoesNotWaitForASessionOfAnotherNode(t *testing.T) {
 
 func TestRefusalThatAToolReturnsIsTheResultOfItsID(t *testing.T) {
 	runs, reason := 0, errdefs.RateLimited
-	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "charge"}, Run: func(context.Context, *hosttest.Call) ([]byte, error) {
+	change := func(_ *host.Config, l *drivertest.Launcher) {
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "charge"}, Run: func(context.Context, *drivertest.Call) ([]byte, error) {
 			runs++
 			return nil, errdefs.New(reason, "by the bank")
 		}})
@@ -97,7 +97,7 @@ func TestRefusalThatAToolReturnsIsTheResultOfItsID(t *testing.T) {
 
 func TestCallWithAnIDHasTheSpansOfAnyCall(t *testing.T) {
 	tracer := tracing.NewTracer(1)
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Tracer = tracer }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.Tracer = tracer }, func(r *rig) {
 		r.must(driver.Request{Tool: "echo", CallID: "order", Named: true})
 		r.settled()
 		var got []string

@@ -10,7 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/internal/jobs"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/replicated"
@@ -48,13 +48,13 @@ func (r *rig) readJob(id string) (result []byte, err error) {
 func TestWaitingJobsFollowTheirSessionInOrder(t *testing.T) {
 	var mu sync.Mutex
 	var ran []string
-	step := hosttest.Tool{Tool: driver.Tool{Name: "step"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	step := drivertest.Tool{Tool: driver.Tool{Name: "step"}, Run: func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		mu.Lock()
 		ran = append(ran, string(c.Payload))
 		mu.Unlock()
 		return takes(2*time.Second)(ctx, c)
 	}}
-	withStep := func(id string, c *host.Config, l *hosttest.Launcher) {
+	withStep := func(id string, c *host.Config, l *drivertest.Launcher) {
 		patient(id, c, l)
 		l.Tools = append(l.Tools, step)
 	}
@@ -83,7 +83,7 @@ func TestWaitingJobsFollowTheirSessionInOrder(t *testing.T) {
 }
 
 func TestJobThatItsHostsStopFindsWaitingSaysThatItHasNotRun(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		one(c, l)
 		c.ShutdownTimeout = time.Second
 	}, func(r *rig) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -24,7 +25,7 @@ import (
 // what the hooks carry, and say_to_memory also to the session's memory. The hosts of a test share it.
 type keeping struct {
 	// onHook runs before each hook but the load of a memory, and its error is the hook's. It may be nil.
-	onHook func(name string, c *hosttest.Call) error
+	onHook func(name string, c *drivertest.Call) error
 	// endsWrite has the close hook and the stop hook add their names to the memory, as resources do at their end.
 	endsWrite bool
 	// isPartial has each save say that the checkpoint lacks a variable.
@@ -78,31 +79,31 @@ func (k *keeping) change(w driver.WorkerID, id driver.SessionID, f func(*kept)) 
 	f(k.kept[at])
 }
 
-func (k *keeping) of(c *hosttest.Call, f func(*kept)) { k.change(c.Worker.Spec.Worker, c.Session, f) }
+func (k *keeping) of(c *drivertest.Call, f func(*kept)) { k.change(c.Worker.Spec.Worker, c.Session, f) }
 
 // adapter gives a host one worker of this adapter. last is the host that it succeeds, or nil.
-func (k *keeping) adapter(last *rig) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
+func (k *keeping) adapter(last *rig) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Size = 1
 		c.Launcher = keepingLauncher{l, k, last}
 		if last != nil {
 			l.Inherit(last.launcher)
 		}
 		l.Tools = append(l.Tools,
-			hosttest.Tool{Tool: driver.Tool{Name: "say"}, Run: k.say},
-			hosttest.Tool{Tool: driver.Tool{Name: "say_to_memory"}, Run: k.sayToMemory},
-			hosttest.Tool{Tool: driver.Tool{Name: checkpoint.LoadTool}, Run: k.load})
+			drivertest.Tool{Tool: driver.Tool{Name: "say"}, Run: k.say},
+			drivertest.Tool{Tool: driver.Tool{Name: "say_to_memory"}, Run: k.sayToMemory},
+			drivertest.Tool{Tool: driver.Tool{Name: checkpoint.LoadTool}, Run: k.load})
 		if k.hasNoHooks {
 			return
 		}
-		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){}
+		l.Hooks = map[string]func(context.Context, *drivertest.Call) ([]byte, error){}
 		for _, name := range []string{"open", "restore", "save", "close", "stop"} {
-			l.Hooks["session_"+name] = func(_ context.Context, c *hosttest.Call) ([]byte, error) { return k.hook(name, c) }
+			l.Hooks["session_"+name] = func(_ context.Context, c *drivertest.Call) ([]byte, error) { return k.hook(name, c) }
 		}
 	}
 }
 
-func (k *keeping) hook(name string, c *hosttest.Call) (result []byte, err error) {
+func (k *keeping) hook(name string, c *drivertest.Call) (result []byte, err error) {
 	if k.onHook != nil {
 		if err := k.onHook(name, c); err != nil {
 			return nil, err
@@ -127,7 +128,7 @@ func (k *keeping) hook(name string, c *hosttest.Call) (result []byte, err error)
 	return result, err
 }
 
-func (k *keeping) say(_ context.Context, c *hosttest.Call) (result []byte, err error) {
+func (k *keeping) say(_ context.Context, c *drivertest.Call) (result []byte, err error) {
 	k.of(c, func(s *kept) {
 		s.carried += string(c.Payload)
 		result, err = msgpack.Marshal(heard{Carried: s.carried})
@@ -135,7 +136,7 @@ func (k *keeping) say(_ context.Context, c *hosttest.Call) (result []byte, err e
 	return result, err
 }
 
-func (k *keeping) sayToMemory(ctx context.Context, c *hosttest.Call) (result []byte, err error) {
+func (k *keeping) sayToMemory(ctx context.Context, c *drivertest.Call) (result []byte, err error) {
 	var hasMemory bool
 	k.of(c, func(s *kept) { hasMemory = s.stay != 0 })
 	if !hasMemory {
@@ -166,7 +167,7 @@ type memoryMessage struct {
 	} `msgpack:"loss,omitempty"`
 }
 
-func (k *keeping) load(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+func (k *keeping) load(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 	var has, offered memoryMessage
 	k.of(c, func(s *kept) { has = memoryMessage{Stay: s.stay, Manifest: s.basis} })
 	if err := askHost(ctx, c, "open", has, &offered); err != nil {
@@ -191,7 +192,7 @@ func (k *keeping) load(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 	return nil, askHost(ctx, c, "hold", memoryMessage{Stay: offered.Stay, Manifest: offered.Manifest}, new(any))
 }
 
-func askHost(ctx context.Context, c *hosttest.Call, tool string, request memoryMessage, answer any) error {
+func askHost(ctx context.Context, c *drivertest.Call, tool string, request memoryMessage, answer any) error {
 	args, err := msgpack.Marshal(request)
 	if err != nil {
 		return err
@@ -231,7 +232,7 @@ func (k *keeping) serveMemory(w driver.WorkerID, inv driver.Invocation) (err err
 }
 
 type keepingLauncher struct {
-	*hosttest.Launcher
+	*drivertest.Launcher
 
 	adapter *keeping
 	last    *rig
@@ -252,14 +253,14 @@ func (l keepingLauncher) Reattach(ctx context.Context, spec driver.Spec, serve d
 }
 
 func (l keepingLauncher) wrap(w driver.Worker, err error) (driver.Worker, error) {
-	if fake, ok := w.(*hosttest.Worker); ok {
+	if fake, ok := w.(*drivertest.Worker); ok {
 		return keepingWorker{fake, l.adapter}, nil
 	}
 	return w, err
 }
 
 type keepingWorker struct {
-	*hosttest.Worker
+	*drivertest.Worker
 
 	adapter *keeping
 }

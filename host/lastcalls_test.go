@@ -9,7 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -19,7 +19,7 @@ import (
 type restarts struct {
 	*rig
 
-	change    func(*host.Config, *hosttest.Launcher)
+	change    func(*host.Config, *drivertest.Launcher)
 	registry  *registry.Local
 	pool      string
 	lastCalls []byte
@@ -28,7 +28,7 @@ type restarts struct {
 func newRestarts(t *testing.T, room int, d *diary) *restarts {
 	t.Helper()
 	r := &restarts{registry: registry.NewLocal(room), pool: "ml"}
-	r.change = func(c *host.Config, l *hosttest.Launcher) {
+	r.change = func(c *host.Config, l *drivertest.Launcher) {
 		c.Registry, c.MaxSessions, c.Pools[0].Name = r.registry, room, r.pool
 		d.hooked("close")(c, l)
 	}
@@ -50,7 +50,7 @@ func (r *restarts) end() {
 
 func (r *restarts) begin() {
 	r.Helper()
-	r.rig = newRig(r.T, func(c *host.Config, l *hosttest.Launcher) { l.Inherit(r.launcher); r.change(c, l) }, func(h *host.Host) {
+	r.rig = newRig(r.T, func(c *host.Config, l *drivertest.Launcher) { l.Inherit(r.launcher); r.change(c, l) }, func(h *host.Host) {
 		if err := h.Handover().TakeLastCalls(r.Context(), r.lastCalls); err != nil {
 			r.Fatal(err)
 		}
@@ -137,7 +137,7 @@ func TestClockThatIsSetBackExpiresNoSessionEarly(t *testing.T) {
 		r.end()
 	})
 	synctest.Test(t, func(t *testing.T) { // Its clock begins a day earlier.
-		r.rig = &rig{T: t, launcher: &hosttest.Launcher{}}
+		r.rig = &rig{T: t, launcher: &drivertest.Launcher{}}
 		r.begin()
 		r.twoRestartsIn(time.Hour)
 		r.fails(driver.Request{Tool: "echo", Session: "new"}, errdefs.SessionQuota)
@@ -151,7 +151,7 @@ func TestRefusalForWorkersExpiresNoSession(t *testing.T) {
 		r := newRestarts(t, 40, &diary{})
 		r.must(driver.Request{Tool: "echo", Session: "old"})
 		plain := r.change
-		r.change = func(c *host.Config, l *hosttest.Launcher) {
+		r.change = func(c *host.Config, l *drivertest.Launcher) {
 			plain(c, l)
 			own := pool.Config{Name: "own", Command: c.Pools[0].Command}
 			own.Settings.PerSession, own.SessionWorkers.Max = true, 1
@@ -169,7 +169,7 @@ func TestTimeInWhichACallMayHaveRunWithoutAHostIsNotIdle(t *testing.T) {
 		r := newRestarts(t, 1, &diary{})
 		r.must(driver.Request{Tool: "echo", Session: "old"})
 		plain := r.change
-		r.change = func(c *host.Config, l *hosttest.Launcher) {
+		r.change = func(c *host.Config, l *drivertest.Launcher) {
 			plain(c, l)
 			c.ResumeWait = 10 * time.Minute
 		}

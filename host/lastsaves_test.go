@@ -9,14 +9,14 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/registry"
 )
 
 func slowSaves(hook, store time.Duration) *keeping {
 	return &keeping{
-		onHook: func(name string, _ *hosttest.Call) error {
+		onHook: func(name string, _ *drivertest.Call) error {
 			if name == "save" {
 				time.Sleep(hook)
 			}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -34,7 +34,7 @@ func (r slowBinds) BindSession(ctx context.Context, id driver.SessionID, home dr
 }
 
 func TestSessionCanBeCopiedAfterACallHasLeftTheWriteOfItsHome(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) {
+	change := func(c *host.Config, _ *drivertest.Launcher) {
 		c.Registry = slowBinds{registry.NewLocal(0)}
 	}
 	inBubble(t, change, func(r *rig) {
@@ -66,7 +66,7 @@ func (r slowOpens) OpenSession(ctx context.Context, s driver.Session) (driver.Se
 
 func TestSessionWhoseFirstCallHasLeftItsOpeningGetsTheOpenHook(t *testing.T) {
 	d := &diary{}
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.hooked("open", "restore")(c, l)
 		c.Registry = slowOpens{registry.NewLocal(0)}
 	}

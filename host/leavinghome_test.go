@@ -13,7 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -26,7 +26,7 @@ type remembering struct {
 	said map[driver.WorkerID]map[string]string
 }
 
-func (m *remembering) set(c *hosttest.Call, said []byte) {
+func (m *remembering) set(c *drivertest.Call, said []byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.said == nil {
@@ -38,7 +38,7 @@ func (m *remembering) set(c *hosttest.Call, said []byte) {
 	m.said[c.Worker.Spec.Worker][string(c.Session)] = string(said)
 }
 
-func (m *remembering) get(c *hosttest.Call) ([]byte, error) {
+func (m *remembering) get(c *drivertest.Call) ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	said, known := m.said[c.Worker.Spec.Worker][string(c.Session)]
@@ -49,8 +49,8 @@ func (m *remembering) get(c *hosttest.Call) ([]byte, error) {
 }
 
 // say is a tool that adds its payload to what its session has said, and returns that.
-func (m *remembering) say(takes time.Duration) func(context.Context, *hosttest.Call) ([]byte, error) {
-	return func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+func (m *remembering) say(takes time.Duration) func(context.Context, *drivertest.Call) ([]byte, error) {
+	return func(_ context.Context, c *drivertest.Call) ([]byte, error) {
 		said, err := m.get(c)
 		if err != nil {
 			return nil, err
@@ -62,20 +62,20 @@ func (m *remembering) say(takes time.Duration) func(context.Context, *hosttest.C
 	}
 }
 
-func (m *remembering) adapter(_ *host.Config, l *hosttest.Launcher) {
-	l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){
-		"session_open": func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+func (m *remembering) adapter(_ *host.Config, l *drivertest.Launcher) {
+	l.Hooks = map[string]func(context.Context, *drivertest.Call) ([]byte, error){
+		"session_open": func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 			m.set(c, nil)
 			return c.Payload, ctx.Err()
 		},
-		"session_save": func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+		"session_save": func(_ context.Context, c *drivertest.Call) ([]byte, error) {
 			said, err := m.get(c)
 			if err != nil {
 				return nil, err
 			}
 			return msgpack.Marshal(said)
 		},
-		"session_restore": func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+		"session_restore": func(_ context.Context, c *drivertest.Call) ([]byte, error) {
 			var in struct {
 				Saved []byte `msgpack:"saved"`
 			}
@@ -85,8 +85,8 @@ func (m *remembering) adapter(_ *host.Config, l *hosttest.Launcher) {
 		},
 	}
 	l.Tools = append(l.Tools,
-		hosttest.Tool{Tool: driver.Tool{Name: "say"}, Run: m.say(30 * time.Millisecond)},
-		hosttest.Tool{Tool: driver.Tool{Name: "say_slowly"}, Run: m.say(10 * time.Second)})
+		drivertest.Tool{Tool: driver.Tool{Name: "say"}, Run: m.say(30 * time.Millisecond)},
+		drivertest.Tool{Tool: driver.Tool{Name: "say_slowly"}, Run: m.say(10 * time.Second)})
 }
 
 // chat has n sessions of an affinity talk until stop, which returns the number of calls and
@@ -153,7 +153,7 @@ func TestReplacedHomeSavesItsSessionsWhateverTheirAffinity(t *testing.T) {
 		for _, affinity := range []driver.Affinity{driver.AffinityHint, driver.AffinityHome, driver.AffinityStrictQueue, driver.AffinityStrictFailFast} {
 			t.Run(name+" "+string(affinity), func(t *testing.T) {
 				d := &diary{}
-				inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+				inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 					d.hooked("open", "restore", "save", "close")(c, l)
 					if replacement.change != nil {
 						replacement.change(c)
@@ -196,7 +196,7 @@ func TestNothingIsLostWhileTheWorkersOfBusySessionsAreReplaced(t *testing.T) {
 	for _, affinity := range []driver.Affinity{driver.AffinityHome, driver.AffinityStrictQueue} {
 		t.Run(string(affinity), func(t *testing.T) {
 			m := &remembering{}
-			inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+			inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 				m.adapter(c, l)
 				c.Pools[0].Size = 4
 				c.Pools[0].Recycle.MaxCalls = 300
@@ -224,7 +224,7 @@ func TestNothingIsLostWhileTheWorkersOfBusySessionsAreReplaced(t *testing.T) {
 
 func TestLongCallHoldsUpTheHandOverOfItsOwnSessionAlone(t *testing.T) {
 	m := &remembering{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		alone(m.adapter)(c, l)
 		l.Slots = 2
 	}, func(r *rig) {
@@ -274,7 +274,7 @@ func TestBusyHomeSavesItsSessionsOnceItHasASlot(t *testing.T) {
 
 func TestSessionIsLostNoLongerThanItsSaveHookMayTake(t *testing.T) {
 	m := &remembering{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		alone(m.adapter)(c, l)
 		l.Hooks["session_save"] = untilKilled
 	}, func(r *rig) {
@@ -296,9 +296,9 @@ func TestSessionIsLostNoLongerThanItsSaveHookMayTake(t *testing.T) {
 
 func TestStrictSessionOfAHomeThatDiesWhileItSavesIsLost(t *testing.T) {
 	m := &remembering{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		alone(m.adapter)(c, l)
-		l.Hooks["session_save"] = func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Hooks["session_save"] = func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 			c.Worker.Crash()
 			return c.Payload, ctx.Err()
 		}
@@ -316,7 +316,7 @@ func TestStrictSessionOfAHomeThatDiesWhileItSavesIsLost(t *testing.T) {
 
 func TestStrictSessionsWithoutARestoreHookKeepTheirHomeWhenItIsDue(t *testing.T) {
 	d := &diary{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		alone(d.hooked("open", "save", "close"))(c, l)
 		c.Pools[0].Recycle.MaxCalls = 1
 	}, func(r *rig) {
@@ -335,7 +335,7 @@ func TestStrictSessionsWithoutARestoreHookKeepTheirHomeWhenItIsDue(t *testing.T)
 
 func TestHandOverIsNoUseOfASession(t *testing.T) {
 	d := &diary{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		d.hooked("restore", "save")(c, l)
 		c.SessionTTL = 3 * time.Minute
 		c.Pools[0].Recycle.MaxAge = time.Minute
@@ -350,7 +350,7 @@ func TestHandOverIsNoUseOfASession(t *testing.T) {
 
 func TestHandedOverSessionOutlivesTheHostWithoutACallInBetween(t *testing.T) {
 	m, s := &remembering{}, newSpy()
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { m.adapter(c, l); withRegistry(s)(c, l) }, func(r *rig) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) { m.adapter(c, l); withRegistry(s)(c, l) }, func(r *rig) {
 		r.ready()
 		r.must(driver.Request{Tool: "say", Session: "s", Affinity: driver.AffinityStrictQueue, Payload: []byte("1")})
 		if err := r.Reload(r.Context(), "ml", host.ReloadOptions{}); err != nil {
@@ -366,7 +366,7 @@ func TestHandedOverSessionOutlivesTheHostWithoutACallInBetween(t *testing.T) {
 
 func TestStuckRestoreHookHoldsUpNoReload(t *testing.T) {
 	m := &remembering{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		m.adapter(c, l)
 		c.Pools[0].StartTimeout = 5 * time.Second
 		l.Hooks["session_restore"] = untilKilled
@@ -426,20 +426,20 @@ func TestBusyHomeThatNeverOpenedASessionIsNotToldThatItLeaves(t *testing.T) {
 
 // hanging launches workers of which one hangs in the kernel: no signal ends it.
 type hanging struct {
-	*hosttest.Launcher
+	*drivertest.Launcher
 
 	nth int // counted from 1
 }
 
 func (l hanging) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
 	w, err := l.Launcher.Launch(ctx, spec, serve)
-	if fake, ok := w.(*hosttest.Worker); ok && l.Launches() == l.nth {
+	if fake, ok := w.(*drivertest.Worker); ok && l.Launches() == l.nth {
 		return hung{fake}, nil
 	}
 	return w, err
 }
 
-type hung struct{ *hosttest.Worker }
+type hung struct{ *drivertest.Worker }
 
 func (hung) Kill(error) {}
 
@@ -453,7 +453,7 @@ func withHungHook(t *testing.T, hook string, nth int, test func(r *rig)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := &remembering{}
-		r := newRig(t, func(c *host.Config, l *hosttest.Launcher) {
+		r := newRig(t, func(c *host.Config, l *drivertest.Launcher) {
 			alone(m.adapter)(c, l)
 			c.Launcher = hanging{l, nth}
 			l.Hooks[hook] = untilKilled
@@ -490,7 +490,7 @@ func TestRestoreHookThatNoSignalEndsHoldsUpNoReload(t *testing.T) {
 
 func TestSaveHookThatTookTooLongLeavesItsSlotToOtherCalls(t *testing.T) {
 	m, d := &remembering{}, &diary{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		alone(m.adapter)(c, l)
 		c.SaveTimeout, c.MoveWithoutSave = time.Second, true
 		l.Hooks["session_save"] = takes(time.Hour)
@@ -521,9 +521,9 @@ func TestSaveHookThatTookTooLongLeavesItsSlotToOtherCalls(t *testing.T) {
 
 func TestHandOverThatWaitsForALongCallHoldsUpNoOtherSession(t *testing.T) {
 	m := &remembering{}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		alone(m.adapter)(c, l)
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "long"}, Run: takes(25 * time.Second)})
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "long"}, Run: takes(25 * time.Second)})
 	}, func(r *rig) {
 		r.ready()
 		for _, id := range []driver.SessionID{"a", "b"} {

@@ -9,14 +9,14 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // withPartialSaves gives each session a worker, whose checkpoints lack a variable.
-func withPartialSaves(change func(*host.Config)) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
+func withPartialSaves(change func(*host.Config)) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		(&keeping{isPartial: true}).adapter(nil)(c, l)
 		perSession(c, l)
 		c.Pools[0].Memory.KeepPartial = true

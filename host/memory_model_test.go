@@ -11,7 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/registry"
 )
@@ -60,7 +60,7 @@ type modelledSession struct {
 
 func (m *memoryModel) start(t *testing.T) {
 	t.Helper()
-	m.rig = newRig(t, func(c *host.Config, l *hosttest.Launcher) {
+	m.rig = newRig(t, func(c *host.Config, l *drivertest.Launcher) {
 		m.adapter.adapter(m.rig)(c, l)
 		c.Registry = m.registry
 		pool := &c.Pools[0]

@@ -11,12 +11,12 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 )
 
 func TestSessionsThatLoseTheirWorkersMemoryAreLoggedInOneLine(t *testing.T) {
 	var log bytes.Buffer
-	change := func(c *host.Config, _ *hosttest.Launcher) {
+	change := func(c *host.Config, _ *drivertest.Launcher) {
 		c.Logger = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Error})
 		c.Pools[0].Size = 3
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -76,11 +76,11 @@ func newModel(t *testing.T, rt *rapid.T) *model {
 		current:  map[driver.SessionID]int{},
 		homes:    map[driver.SessionID]driver.WorkerID{},
 	}
-	m.rig = newRig(t, func(c *host.Config, l *hosttest.Launcher) {
+	m.rig = newRig(t, func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Size, c.Pools[0].QueueSize, c.Pools[0].Prefetch = m.size, m.queue, m.prefetch
 		c.Pools[0].Weights = map[string]int{"a": 3}
 		c.Pools[0].Breaker.Threshold = -1 // crashes are what the model is made of
-		l.Slots, l.Tools = m.slots, []hosttest.Tool{{Tool: driver.Tool{Name: "t"}, Run: m.tool}}
+		l.Slots, l.Tools = m.slots, []drivertest.Tool{{Tool: driver.Tool{Name: "t"}, Run: m.tool}}
 	})
 	if err := m.rig.Ready(t.Context()); err != nil {
 		rt.Fatal(err)
@@ -110,7 +110,7 @@ func (m *model) run() {
 }
 
 // tool does what the test says. One that sticks ignores its cancel.
-func (m *model) tool(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+func (m *model) tool(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 	call := m.calls[c.Metadata["n"][0]-'0'+10*(c.Metadata["n"][1]-'0')]
 	m.enter(call, c.Worker.Spec.Worker)
 	defer m.leave(call)

@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/balance"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -133,7 +134,7 @@ func (b *laggard) Consistent(ctx context.Context) error {
 
 func TestNodeThatLagsCatchesUpBeforeItMovesASession(t *testing.T) {
 	var b *laggard
-	bubbleOfOwners(t, 3, func(id string, c *host.Config, _ *hosttest.Launcher) {
+	bubbleOfOwners(t, 3, func(id string, c *host.Config, _ *drivertest.Launcher) {
 		if node, ok := c.Registry.(*hosttest.Node); ok && id == "n3" {
 			b = &laggard{Node: node}
 			c.Registry = b
@@ -234,7 +235,7 @@ func TestSessionsAreEvenedOutWhileTheyAreCalled(t *testing.T) {
 }
 
 func TestMoveThatFailsStopsNoOther(t *testing.T) {
-	bubbleOfOwners(t, 3, func(_ string, c *host.Config, _ *hosttest.Launcher) {
+	bubbleOfOwners(t, 3, func(_ string, c *host.Config, _ *drivertest.Launcher) {
 		c.CallTimeout = time.Hour
 	}, func(n *owners) {
 		b := n.crowd(30)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 )
 
@@ -22,7 +23,7 @@ type nodes struct {
 
 // bubbleOf runs a test on engines n1, n2 and so on, which know each other's tools; change
 // alters one's configuration.
-func bubbleOf(t *testing.T, count int, change func(id string, c *host.Config, l *hosttest.Launcher), test func(n *nodes)) {
+func bubbleOf(t *testing.T, count int, change func(id string, c *host.Config, l *drivertest.Launcher), test func(n *nodes)) {
 	t.Helper()
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -32,13 +33,13 @@ func bubbleOf(t *testing.T, count int, change func(id string, c *host.Config, l 
 	})
 }
 
-func newNodes(t *testing.T, count int, change func(id string, c *host.Config, l *hosttest.Launcher)) *nodes {
+func newNodes(t *testing.T, count int, change func(id string, c *host.Config, l *drivertest.Launcher)) *nodes {
 	t.Helper()
 	n := &nodes{T: t, cluster: hosttest.NewCluster(), rigs: map[string]*rig{}, members: map[string]*hosttest.Node{}}
 	for i := range count {
 		id := "n" + string(rune('1'+i))
 		m := n.cluster.Add(id)
-		r := newRig(t, func(c *host.Config, l *hosttest.Launcher) {
+		r := newRig(t, func(c *host.Config, l *drivertest.Launcher) {
 			c.Node, c.Registry, c.Peers = id, m, m.Peers()
 			if change != nil {
 				change(id, c, l)
@@ -132,6 +133,6 @@ func (n *nodes) offer(on, name string, f func(ctx context.Context, args []byte) 
 }
 
 // patient lets calls wait for long, and running ones end.
-func patient(_ string, c *host.Config, _ *hosttest.Launcher) {
+func patient(_ string, c *host.Config, _ *drivertest.Launcher) {
 	c.Pools[0].QueueTimeout, c.ShutdownTimeout = 20*time.Second, 20*time.Second
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -74,7 +74,7 @@ func upTo(random *rand.Rand, most time.Duration) time.Duration {
 	return time.Duration(random.Int64N(int64(most)))
 }
 
-func (m *sandboxModel) configure(c *host.Config, l *hosttest.Launcher) {
+func (m *sandboxModel) configure(c *host.Config, l *drivertest.Launcher) {
 	m.link.sharedPool(200*time.Millisecond)(c, l)
 	c.Pools[0].Settings.PerSession, c.Pools[0].Spares = m.seed&2 == 0, int(m.seed>>3&1)
 	if m.seed&4 == 0 {

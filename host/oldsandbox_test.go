@@ -14,7 +14,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -47,7 +47,7 @@ func TestWaitForAStartDoesNotCountWhileConcurrentCallsQueueAtTheirHome(t *testin
 	for _, isPerSession := range []bool{false, true} {
 		for start := 4700 * time.Millisecond; start < 5*time.Second; start += 70 * time.Millisecond {
 			d := newLink(t, true)
-			change := func(c *host.Config, l *hosttest.Launcher) {
+			change := func(c *host.Config, l *drivertest.Launcher) {
 				d.sharedPool(start)(c, l)
 				new(remembering).adapter(c, l)
 				c.Pools[0].Settings.PerSession, c.Pools[0].Size = isPerSession, 1
@@ -73,7 +73,7 @@ func TestWaitForAStartDoesNotCountWhileConcurrentCallsQueueAtTheirHome(t *testin
 
 func TestCallGetsNoOlderSandboxFromAnEarlierCallOfItsSession(t *testing.T) {
 	d := newLink(t, true)
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.pool(2*time.Second)(c, l)
 		c.Pools[0].Size, c.Pools[0].Spares = 1, 0
 	}
@@ -116,7 +116,7 @@ func TestCallsOfASessionKeepTheirOrderAndStateWhileItLeavesAnOldSandbox(t *testi
 	t.Parallel()
 	for affinity, idle := range map[driver.Affinity]time.Duration{driver.AffinityHome: 0, driver.AffinityHint: 0, driver.AffinityStrictQueue: 12 * time.Second} {
 		d := newLink(t, true)
-		change := func(c *host.Config, l *hosttest.Launcher) {
+		change := func(c *host.Config, l *drivertest.Launcher) {
 			d.sharedPool(20*time.Second)(c, l)
 			new(remembering).adapter(c, l)
 		}
@@ -149,13 +149,13 @@ func TestSessionStaysAtItsOldWorkerUntilANewOneHasStarted(t *testing.T) {
 		d := newLink(t, true)
 		var isBroken atomic.Bool
 		var saves atomic.Int64
-		change := func(c *host.Config, l *hosttest.Launcher) {
+		change := func(c *host.Config, l *drivertest.Launcher) {
 			d.pool(time.Second)(c, l)
 			c.Pools[0].Settings.PerSession = perSession
 			new(remembering).adapter(c, l)
 			failStartsWhile(l, isBroken.Load)
 			save := l.Hooks["session_save"]
-			l.Hooks["session_save"] = func(ctx context.Context, c *hosttest.Call) ([]byte, error) { saves.Add(1); return save(ctx, c) }
+			l.Hooks["session_save"] = func(ctx context.Context, c *drivertest.Call) ([]byte, error) { saves.Add(1); return save(ctx, c) }
 		}
 		inBubbleNow(t, change, func(r *rig) {
 			ann := driver.Request{Tool: "say", Session: "ann", Payload: []byte("a")}
@@ -180,7 +180,7 @@ func TestSessionStaysAtItsOldWorkerUntilANewOneHasStarted(t *testing.T) {
 }
 
 // failStartsWhile has each start fail at whose end isBroken holds.
-func failStartsWhile(l *hosttest.Launcher, isBroken func() bool) {
+func failStartsWhile(l *drivertest.Launcher, isBroken func() bool) {
 	start := l.OnLaunch
 	l.OnLaunch = func(ctx context.Context, spec driver.Spec, n int) error {
 		if err := start(ctx, spec, n); err != nil || !isBroken() {
@@ -193,7 +193,7 @@ func failStartsWhile(l *hosttest.Launcher, isBroken func() bool) {
 func TestStartThatAReplacementUpsetsFailsNoCall(t *testing.T) {
 	d := newLink(t, true)
 	var isUpset atomic.Bool
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.sharedPool(4*time.Second)(c, l)
 		one(c, l)
 		failStartsWhile(l, func() bool { return isUpset.Swap(false) })
@@ -210,7 +210,7 @@ func TestStartThatAReplacementUpsetsFailsNoCall(t *testing.T) {
 
 func TestSessionIsNotToldOfAWorkerThatHasOnlyRestoredIt(t *testing.T) {
 	d := newLink(t, true)
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.pool(time.Second)(c, l)
 		new(remembering).adapter(c, l)
 	}
@@ -229,7 +229,7 @@ func TestSessionIsNotToldOfAWorkerThatHasOnlyRestoredIt(t *testing.T) {
 
 func TestCallsThatRunOrWaitGiveNoAnswerFromARemovedFolder(t *testing.T) {
 	d := newDataLink(t)
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.sharedPool(50*time.Millisecond)(c, l)
 		one(c, l)
 	}
@@ -247,7 +247,7 @@ func TestCallsThatRunOrWaitGiveNoAnswerFromARemovedFolder(t *testing.T) {
 func TestAnswerThatARemovedPoolCannotCheckMayHaveRun(t *testing.T) {
 	d := newDataLink(t)
 	var other pool.Config
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		other = c.Pools[0]
 		other.Name = "other"
 		d.sharedPool(time.Millisecond)(c, l)
@@ -267,7 +267,7 @@ func TestAnswerThatARemovedPoolCannotCheckMayHaveRun(t *testing.T) {
 
 func TestSessionThatOtherCallsKeepAtAnOldSandboxIsRefusedAndGoesOnLater(t *testing.T) {
 	d := newLink(t, true)
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.sharedPool(time.Second)(c, l)
 		new(remembering).adapter(c, l)
 		one(c, l)
@@ -295,7 +295,7 @@ func TestSessionIsToldOfAReplacementAndThenGetsANewWorkerOfItsOwn(t *testing.T) 
 	t.Parallel()
 	for _, hasHooks := range []bool{true, false} {
 		d := newDataLink(t)
-		change := func(c *host.Config, l *hosttest.Launcher) {
+		change := func(c *host.Config, l *drivertest.Launcher) {
 			d.pool(50*time.Millisecond)(c, l)
 			if hasHooks {
 				new(remembering).adapter(c, l)
@@ -363,9 +363,9 @@ func TestCallDuringWhichAFolderIsReplacedGivesNoAnswerOfItsOldSandbox(t *testing
 
 func TestSlowStreamThatIsCutCostsNoWorker(t *testing.T) {
 	d := newDataLink(t)
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.sharedPool(50*time.Millisecond)(c, l)
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "slow", Stream: true}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "slow", Stream: true}, Run: func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 			time.Sleep(time.Second)
 			defer time.Sleep(5 * time.Second)
 			return nil, c.Emit(ctx, nil)
@@ -414,7 +414,7 @@ func TestFolderThatIsReplacedFasterThanAWorkerStartsRunsNoCall(t *testing.T) {
 
 func TestPathInsideAnotherReadableFolderIsReplacedFreely(t *testing.T) {
 	d := newDataLink(t)
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.pool(50*time.Millisecond)(c, l)
 		c.Pools[0].Settings.Sandbox = sandbox.Policy{Read: []string{d.path, filepath.Dir(d.path)}}.String()
 		c.Launcher = &targetsLauncher{Launcher: l, link: d, passing: -1}
@@ -446,7 +446,7 @@ func TestInnerLinkThatTakesAnotherWayToItsFolderCountsAsReplaced(t *testing.T) {
 	if err := errors.Join(os.Mkdir(staging, 0o700), point(staging)); err != nil {
 		t.Fatal(err)
 	}
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.sharedPool(50*time.Millisecond)(c, l)
 		c.Pools[0].Size, c.Pools[0].Settings.Sandbox = 1, sandbox.Policy{Read: []string{d.path, filepath.Dir(d.path)}}.String()
 	}
@@ -484,7 +484,7 @@ func TestLongCallsAndReplacementsPileUpNoWorkers(t *testing.T) {
 
 func TestCallThatLeavesTheQueueLetsABusyOldWorkerBeReplaced(t *testing.T) {
 	d := newLink(t, true)
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.sharedPool(time.Second)(c, l)
 		one(c, l)
 	}
@@ -512,7 +512,7 @@ func TestHomeStaysDespiteAnEarlierRenewalAReloadAndLongCallsWhileNoWorkerStarts(
 	for _, perSession := range []bool{true, false} {
 		d := newLink(t, true)
 		var isBroken atomic.Bool
-		change := func(c *host.Config, l *hosttest.Launcher) {
+		change := func(c *host.Config, l *drivertest.Launcher) {
 			d.sharedPool(time.Second)(c, l)
 			c.Pools[0].Size, c.Pools[0].Settings.PerSession = 1, perSession
 			failStartsWhile(l, isBroken.Load)

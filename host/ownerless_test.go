@@ -7,7 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -20,7 +20,7 @@ func (n *nodes) restored(id driver.SessionID, pool string) {
 }
 
 func TestCallsOfARestoredSessionWaitForItsOwner(t *testing.T) {
-	bubbleOf(t, 3, func(id string, c *host.Config, _ *hosttest.Launcher) {
+	bubbleOf(t, 3, func(id string, c *host.Config, _ *drivertest.Launcher) {
 		if id == "n3" {
 			c.Pools[0].Name = "other"
 		}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -37,7 +37,7 @@ type ownersModel struct {
 	pending  []*modelCallAway
 
 	mu      sync.Mutex // guards all below
-	running map[driver.SessionID]map[*hosttest.Call]string
+	running map[driver.SessionID]map[*drivertest.Call]string
 	greeted map[greeting]bool
 	opened  map[driver.SessionID]bool
 	broken  []string
@@ -59,16 +59,16 @@ func newOwnersModel(t *testing.T, rt *rapid.T) *ownersModel {
 	t.Helper()
 	m := &ownersModel{
 		T: rt, sessions: []driver.SessionID{"hint", "strict", "concurrent"}, down: map[string]bool{},
-		running: map[driver.SessionID]map[*hosttest.Call]string{}, greeted: map[greeting]bool{}, opened: map[driver.SessionID]bool{},
+		running: map[driver.SessionID]map[*drivertest.Call]string{}, greeted: map[greeting]bool{}, opened: map[driver.SessionID]bool{},
 	}
-	n := newNodes(t, 3, leased(func(id string, c *host.Config, l *hosttest.Launcher) {
+	n := newNodes(t, 3, leased(func(id string, c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Breaker.Threshold, c.Pools[0].Barrier.Taint = -1, 0
 		c.SessionTTL = -1
 		l.Slots = 2
-		l.Tools = []hosttest.Tool{{Tool: driver.Tool{Name: "t"}, Run: m.tool(id)}}
-		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){
+		l.Tools = []drivertest.Tool{{Tool: driver.Tool{Name: "t"}, Run: m.tool(id)}}
+		l.Hooks = map[string]func(context.Context, *drivertest.Call) ([]byte, error){
 			"session_open": m.hook(id, true), "session_restore": m.hook(id, true),
-			"session_save": m.hook(id, false), "session_close": func(context.Context, *hosttest.Call) ([]byte, error) { return nil, nil },
+			"session_save": m.hook(id, false), "session_close": func(context.Context, *drivertest.Call) ([]byte, error) { return nil, nil },
 		}
 	}))
 	m.nodes = newOwners(n)
@@ -85,12 +85,12 @@ func (m *ownersModel) complain(format string, args ...any) {
 
 // enter notes what a worker begins to run for a session. Nobody else may run anything of
 // it who has a lease and lives; where calls take turns, nobody at all.
-func (m *ownersModel) enter(node string, c *hosttest.Call) {
+func (m *ownersModel) enter(node string, c *drivertest.Call) {
 	id := c.Session
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.running[id] == nil {
-		m.running[id] = map[*hosttest.Call]string{}
+		m.running[id] = map[*drivertest.Call]string{}
 	}
 	for other, at := range m.running[id] {
 		if _, holds := m.nodes.members[at].Self(); !holds || isClosed(other.Killed()) {
@@ -112,14 +112,14 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-func (m *ownersModel) leave(c *hosttest.Call) {
+func (m *ownersModel) leave(c *drivertest.Call) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.running[c.Session], c)
 }
 
-func (m *ownersModel) tool(node string) func(context.Context, *hosttest.Call) ([]byte, error) {
-	return func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+func (m *ownersModel) tool(node string) func(context.Context, *drivertest.Call) ([]byte, error) {
+	return func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		m.enter(node, c)
 		defer m.leave(c)
 		m.mu.Lock()
@@ -132,12 +132,12 @@ func (m *ownersModel) tool(node string) func(context.Context, *hosttest.Call) ([
 }
 
 // at is the home that a call runs on. A failed move renews the epoch and keeps the home.
-func (m *ownersModel) at(c *hosttest.Call) greeting {
+func (m *ownersModel) at(c *drivertest.Call) greeting {
 	return greeting{session: c.Session, worker: c.Worker.Spec.Worker}
 }
 
-func (m *ownersModel) hook(node string, greets bool) func(context.Context, *hosttest.Call) ([]byte, error) {
-	return func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+func (m *ownersModel) hook(node string, greets bool) func(context.Context, *drivertest.Call) ([]byte, error) {
+	return func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		m.enter(node, c)
 		defer m.leave(c)
 		if _, err := takes(50*time.Millisecond)(ctx, c); err != nil || !greets {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -26,7 +27,7 @@ type owners struct {
 
 // bubbleOfOwners runs a test on several engines that are told who owns what; change alters
 // one's configuration. Workers know whether their node's lease holds.
-func bubbleOfOwners(t *testing.T, count int, change func(id string, c *host.Config, l *hosttest.Launcher), test func(n *owners)) {
+func bubbleOfOwners(t *testing.T, count int, change func(id string, c *host.Config, l *drivertest.Launcher), test func(n *owners)) {
 	t.Helper()
 	bubbleOf(t, count, leased(change), func(n *nodes) { test(newOwners(n)) })
 }
@@ -44,8 +45,8 @@ func newOwners(n *nodes) *owners {
 	return o
 }
 
-func leased(change func(id string, c *host.Config, l *hosttest.Launcher)) func(id string, c *host.Config, l *hosttest.Launcher) {
-	return func(id string, c *host.Config, l *hosttest.Launcher) {
+func leased(change func(id string, c *host.Config, l *drivertest.Launcher)) func(id string, c *host.Config, l *drivertest.Launcher) {
+	return func(id string, c *host.Config, l *drivertest.Launcher) {
 		m, _ := c.Registry.(*hosttest.Node)
 		l.Lease = func() bool { _, holds := m.Self(); return holds }
 		if change != nil {
@@ -67,8 +68,8 @@ func newDiaries(count int) diaries {
 
 var allHooks = []string{"open", "restore", "save", "close"}
 
-func (d diaries) hooked(hooks ...string) func(id string, c *host.Config, l *hosttest.Launcher) {
-	return func(id string, c *host.Config, l *hosttest.Launcher) { d[id].hooked(hooks...)(c, l) }
+func (d diaries) hooked(hooks ...string) func(id string, c *host.Config, l *drivertest.Launcher) {
+	return func(id string, c *host.Config, l *drivertest.Launcher) { d[id].hooked(hooks...)(c, l) }
 }
 
 func (d diaries) want(n *owners, id string, want ...string) {
@@ -172,7 +173,7 @@ func TestCallsOfASessionThatIsLostGoToItsNewOwner(t *testing.T) {
 }
 
 func TestCallThatWaitsForASlotLeavesWithItsSession(t *testing.T) {
-	bubbleOfOwners(t, 2, func(_ string, c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size = 1 }, func(n *owners) {
+	bubbleOfOwners(t, 2, func(_ string, c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Size = 1 }, func(n *owners) {
 		n.opened("s", "n1")
 		_ = n.rigs["n1"].open(driver.Request{Tool: "busy", Pool: "ml"})
 		waiting := n.rigs["n1"].start(n.Context(), driver.Request{Tool: "echo", Session: "s"})
@@ -225,7 +226,7 @@ func TestLeaseThatIsRegainedChangesNothing(t *testing.T) {
 func TestWorkerThatWasFrozenForTooLongIsNoCrash(t *testing.T) {
 	for name, holds := range map[string]bool{"lease ended": false, "lease holds": true} {
 		t.Run(name, func(t *testing.T) {
-			bubbleOfOwners(t, 1, func(_ string, c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Barrier.Taint = time.Minute }, func(n *owners) {
+			bubbleOfOwners(t, 1, func(_ string, c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Barrier.Taint = time.Minute }, func(n *owners) {
 				r := n.rigs["n1"]
 				c := r.open(driver.Request{Tool: "busy", Session: "s"})
 				n.members["n1"].SetLease(holds)
@@ -246,7 +247,7 @@ func TestWorkerThatWasFrozenForTooLongIsNoCrash(t *testing.T) {
 }
 
 func TestDisownKillsWorkersThatRunASessionsCallOrArePinned(t *testing.T) {
-	bubbleOfOwners(t, 1, func(_ string, c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size = 4 }, func(n *owners) {
+	bubbleOfOwners(t, 1, func(_ string, c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Size = 4 }, func(n *owners) {
 		r := n.rigs["n1"]
 		r.ready()
 		strict := r.open(driver.Request{Tool: "echo", Session: "strict", Affinity: driver.AffinityStrictQueue})
@@ -286,7 +287,7 @@ func TestDisownKillsWorkersThatRunASessionsCallOrArePinned(t *testing.T) {
 }
 
 func TestOnlyTheOwnerExpiresASessionAndAMoveRenewsItsTime(t *testing.T) {
-	bubbleOfOwners(t, 2, func(_ string, c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = time.Minute }, func(n *owners) {
+	bubbleOfOwners(t, 2, func(_ string, c *host.Config, _ *drivertest.Launcher) { c.SessionTTL = time.Minute }, func(n *owners) {
 		n.opened("s", "n1")
 		time.Sleep(50 * time.Second)
 		n.move("s", "n2") // where nobody uses it
@@ -301,7 +302,7 @@ func TestOnlyTheOwnerExpiresASessionAndAMoveRenewsItsTime(t *testing.T) {
 }
 
 func TestExpiredIDIsOpenedAnewFromAnyNode(t *testing.T) {
-	bubbleOfOwners(t, 2, func(_ string, c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = time.Minute }, func(n *owners) {
+	bubbleOfOwners(t, 2, func(_ string, c *host.Config, _ *drivertest.Launcher) { c.SessionTTL = time.Minute }, func(n *owners) {
 		n.opened("s", "n1")
 		time.Sleep(2 * time.Minute)
 		n.rigs["n2"].fails(driver.Request{Tool: "echo", Session: "s", MustExist: true}, errdefs.SessionExpired)
@@ -313,7 +314,7 @@ func TestExpiredIDIsOpenedAnewFromAnyNode(t *testing.T) {
 }
 
 func TestSessionDoesNotExpireWithoutALease(t *testing.T) {
-	bubbleOfOwners(t, 1, func(_ string, c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = time.Minute }, func(n *owners) {
+	bubbleOfOwners(t, 1, func(_ string, c *host.Config, _ *drivertest.Launcher) { c.SessionTTL = time.Minute }, func(n *owners) {
 		n.opened("s", "n1")
 		n.members["n1"].SetLease(false)
 		time.Sleep(10 * time.Minute)
@@ -378,7 +379,7 @@ func TestSessionThatMovesAwayAndBackUnnoticedGetsANewEntry(t *testing.T) {
 }
 
 func TestRoomIsWhatIsLeftOfMaxSessions(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		c.MaxSessions = 3
 		broken := c.Pools[0]
 		broken.Name = "broken"
@@ -411,7 +412,7 @@ func TestRoomIsWhatIsLeftOfMaxSessions(t *testing.T) {
 }
 
 func TestSavedBytesAreBounded(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.MaxSaved, c.MaxSessions = 10, 2 }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.MaxSaved, c.MaxSessions = 10, 2 }, func(r *rig) {
 		take := func(id driver.SessionID, size int) error {
 			return r.Peer().TakeSaved(driver.SavedSession{ID: id, Epoch: 1, Saved: []byte(strings.Repeat("x", size))})
 		}

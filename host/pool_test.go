@@ -13,7 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -31,7 +31,7 @@ func TestCallsSpreadOverTheWorkers(t *testing.T) {
 }
 
 func TestWorkerWithSlotsRunsThatManyCalls(t *testing.T) {
-	slots := func(c *host.Config, l *hosttest.Launcher) { c.Pools[0].Size, l.Slots = 2, 3 }
+	slots := func(c *host.Config, l *drivertest.Launcher) { c.Pools[0].Size, l.Slots = 2, 3 }
 	inBubble(t, slots, func(r *rig) {
 		took := timed(func() {
 			var all []<-chan error
@@ -57,9 +57,9 @@ func TestWorkerWithSlotsRunsThatManyCalls(t *testing.T) {
 
 func TestWaitingCallsAreServedInOrder(t *testing.T) {
 	var order []string
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Size, c.Pools[0].QueueTimeout = 1, time.Minute
-		l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error {
+		l.OnStart = func(_ *drivertest.Worker, inv driver.Invocation) error {
 			order = append(order, string(inv.Payload))
 			return nil
 		}
@@ -81,7 +81,7 @@ func TestWaitingCallsAreServedInOrder(t *testing.T) {
 }
 
 func TestFullQueueRefusesAtOnce(t *testing.T) {
-	full := func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size, c.Pools[0].QueueSize = 1, 2 }
+	full := func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Size, c.Pools[0].QueueSize = 1, 2 }
 	inBubble(t, full, func(r *rig) {
 		for range 3 {
 			r.start(r.Context(), driver.Request{Tool: "work"})
@@ -97,7 +97,7 @@ func TestFullQueueRefusesAtOnce(t *testing.T) {
 }
 
 func TestPoolWithoutAQueueRefusesWhatMustWait(t *testing.T) {
-	none := func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size, c.Pools[0].QueueSize = 1, -1 }
+	none := func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Size, c.Pools[0].QueueSize = 1, -1 }
 	inBubble(t, none, func(r *rig) {
 		r.must(driver.Request{Tool: "echo"})
 		done := r.start(r.Context(), driver.Request{Tool: "work"})
@@ -171,7 +171,7 @@ func TestDeadWorkerIsReplacedAfterBackoff(t *testing.T) {
 }
 
 // manyDeaths is one worker, whose deaths refuse no call.
-func manyDeaths(c *host.Config, _ *hosttest.Launcher) {
+func manyDeaths(c *host.Config, _ *drivertest.Launcher) {
 	c.Pools[0].Size, c.Pools[0].QueueTimeout, c.Pools[0].Breaker.Threshold = 1, time.Minute, 1000
 }
 
@@ -209,7 +209,7 @@ func TestWorkerThatServedWellIsReplacedAtOnceHoweverManyDiedBefore(t *testing.T)
 }
 
 func TestPoolWithNoLiveWorkerSaysWhy(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		one(c, l)
 		l.OnLaunch = func(_ context.Context, _ driver.Spec, n int) error {
 			if n > 1 {
@@ -231,7 +231,7 @@ func TestPoolWithNoLiveWorkerSaysWhy(t *testing.T) {
 }
 
 func TestReadyWaitsForEveryWorker(t *testing.T) {
-	slow := func(_ *host.Config, l *hosttest.Launcher) {
+	slow := func(_ *host.Config, l *drivertest.Launcher) {
 		l.OnLaunch = func(_ context.Context, _ driver.Spec, n int) error {
 			time.Sleep(time.Duration(n) * time.Second)
 			return nil
@@ -257,7 +257,7 @@ func TestReadyWaitsForEveryWorker(t *testing.T) {
 
 func TestLaunchesAreBounded(t *testing.T) {
 	var running, most atomic.Int32
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Size, c.LaunchLimit = 10, 3
 		l.OnLaunch = func(context.Context, driver.Spec, int) error {
 			if n := running.Add(1); n > most.Load() {
@@ -279,7 +279,7 @@ func TestLaunchesAreBounded(t *testing.T) {
 }
 
 func TestPoolThatCannotStartFailsAtOnce(t *testing.T) {
-	change := func(_ *host.Config, l *hosttest.Launcher) {
+	change := func(_ *host.Config, l *drivertest.Launcher) {
 		l.OnLaunch = func(context.Context, driver.Spec, int) error {
 			e := errdefs.New(errdefs.StartFailed, "the adapter raised")
 			e.Exception = &errdefs.Exception{Type: "SyntaxError", Message: "invalid syntax"}
@@ -301,7 +301,7 @@ func TestPoolThatCannotStartFailsAtOnce(t *testing.T) {
 }
 
 func TestPoolThatFailedToStartComesUpLater(t *testing.T) {
-	change := func(_ *host.Config, l *hosttest.Launcher) {
+	change := func(_ *host.Config, l *drivertest.Launcher) {
 		l.OnLaunch = func(_ context.Context, _ driver.Spec, n int) error {
 			if n <= 4 {
 				return errors.New("not yet")
@@ -323,7 +323,7 @@ func TestPoolThatFailedToStartComesUpLater(t *testing.T) {
 }
 
 func TestWorkerThatNeverGetsReadyTimesOut(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].StartTimeout = 7 * time.Second
 		l.OnLaunch = func(ctx context.Context, _ driver.Spec, _ int) error { <-ctx.Done(); return ctx.Err() }
 	}
@@ -336,7 +336,7 @@ func TestWorkerThatNeverGetsReadyTimesOut(t *testing.T) {
 }
 
 func TestCallDuringTheStartWaitsForIt(t *testing.T) {
-	change := func(_ *host.Config, l *hosttest.Launcher) {
+	change := func(_ *host.Config, l *drivertest.Launcher) {
 		l.OnLaunch = func(context.Context, driver.Spec, int) error { time.Sleep(20 * time.Second); return nil }
 	}
 	inBubble(t, change, func(r *rig) {
@@ -378,7 +378,7 @@ func TestShutdownLetsAcceptedCallsFinish(t *testing.T) {
 }
 
 func TestShutdownCutsShortWhatTakesTooLong(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) { one(c, l); c.ShutdownTimeout = 2 * time.Second }
+	change := func(c *host.Config, l *drivertest.Launcher) { one(c, l); c.ShutdownTimeout = 2 * time.Second }
 	inBubble(t, change, func(r *rig) {
 		running := r.start(r.Context(), driver.Request{Tool: "stuck"})
 		waiting := r.start(r.Context(), driver.Request{Tool: "work"})
@@ -396,7 +396,7 @@ func TestShutdownCutsShortWhatTakesTooLong(t *testing.T) {
 }
 
 func TestShutdownDuringTheStartIsQuick(t *testing.T) {
-	change := func(_ *host.Config, l *hosttest.Launcher) {
+	change := func(_ *host.Config, l *drivertest.Launcher) {
 		l.OnLaunch = func(ctx context.Context, _ driver.Spec, _ int) error { <-ctx.Done(); return ctx.Err() }
 	}
 	inBubble(t, change, func(r *rig) {
@@ -457,7 +457,7 @@ func TestConfigurationErrorsAreAllSaidAtOnce(t *testing.T) {
 }
 
 func TestZeroConfigurationIsAHostWithoutPools(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { *c = host.Config{} }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { *c = host.Config{} }, func(r *rig) {
 		if err := r.Ready(r.Context()); err != nil {
 			r.Error(err)
 		}
@@ -466,17 +466,17 @@ func TestZeroConfigurationIsAHostWithoutPools(t *testing.T) {
 }
 
 // twoPools has echo in both, and a tool of its own in each.
-func twoPools(c *host.Config, l *hosttest.Launcher) {
+func twoPools(c *host.Config, l *drivertest.Launcher) {
 	c.Pools = append(c.Pools, pool.Config{Name: "other", Command: driver.Command{Path: "fake"}, Size: 1})
-	c.Launcher = perPool{l, &hosttest.Launcher{Tools: append([]hosttest.Tool{
+	c.Launcher = perPool{l, &drivertest.Launcher{Tools: append([]drivertest.Tool{
 		{Tool: driver.Tool{Name: "only"}, Run: takes(0)},
 	}, tools()[0])}}
 }
 
 type perPool struct {
-	*hosttest.Launcher
+	*drivertest.Launcher
 
-	other *hosttest.Launcher
+	other *drivertest.Launcher
 }
 
 func (p perPool) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
@@ -519,9 +519,9 @@ func TestToolIsFoundInTheOnlyPoolThatHasIt(t *testing.T) {
 func TestCallThatMetADeadWorkerKeepsItsPlace(t *testing.T) {
 	var order []string
 	refused := false
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		one(c, l)
-		l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error {
+		l.OnStart = func(_ *drivertest.Worker, inv driver.Invocation) error {
 			if string(inv.Payload) == "b" && !refused {
 				refused = true
 				return errdefs.New(errdefs.WorkerCrashed, "its lane is gone")
@@ -549,9 +549,9 @@ func TestCallThatMetADeadWorkerKeepsItsPlace(t *testing.T) {
 func TestRunNamesAWorkerThatCannotBeStopped(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, func(c *host.Config, l *hosttest.Launcher) {
+		r := newRig(t, func(c *host.Config, l *drivertest.Launcher) {
 			one(c, l)
-			l.OnStop = func(*hosttest.Worker) error { return context.DeadlineExceeded }
+			l.OnStop = func(*drivertest.Worker) error { return context.DeadlineExceeded }
 		})
 		r.must(driver.Request{Tool: "echo"})
 		w := r.launcher.Workers()[0]

@@ -10,7 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -28,7 +28,7 @@ func (r *rig) offerAll(f func(context.Context, []byte) ([]byte, error), names ..
 func asks(tool string) driver.Request { return driver.Request{Tool: "ask", Payload: []byte(tool)} }
 
 func TestWorkersCallAndSeeOnlyTheHostToolsOfTheirPool(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) {
 		c.Pools[0].HostTools = []string{"search", "shop.*", "secrt"}
 	}, func(r *rig) {
 		r.offerAll(says("ok"), "search", "shop.list", "secret")
@@ -46,7 +46,7 @@ func TestWorkersCallAndSeeOnlyTheHostToolsOfTheirPool(t *testing.T) {
 }
 
 func TestEmptyListOfHostToolsAllowsNone(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].HostTools = []string{} }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].HostTools = []string{} }, func(r *rig) {
 		r.offerAll(says("ok"), "search")
 		r.fails(asks("search"), errdefs.PermissionDenied)
 	})
@@ -54,11 +54,11 @@ func TestEmptyListOfHostToolsAllowsNone(t *testing.T) {
 
 func TestConfinedWorkerGetsNoHostToolsWhileItsPoolLosesTheSandbox(t *testing.T) {
 	var open pool.Config
-	asksLater := hosttest.Tool{Tool: driver.Tool{Name: "later"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	asksLater := drivertest.Tool{Tool: driver.Tool{Name: "later"}, Run: func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		time.Sleep(time.Second)
 		return c.Host(ctx, "secret", nil)
 	}}
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		open = c.Pools[0]
 		c.Pools[0].Settings.Sandbox, c.Pools[0].HostTools = "{}", []string{}
 		l.Tools = append(l.Tools, asksLater)
@@ -76,11 +76,11 @@ func TestConfinedWorkerGetsNoHostToolsWhileItsPoolLosesTheSandbox(t *testing.T) 
 }
 
 func TestConfinedWorkerCannotNameAnotherSession(t *testing.T) {
-	lies := hosttest.Tool{Tool: driver.Tool{Name: "lie"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	lies := drivertest.Tool{Tool: driver.Tool{Name: "lie"}, Run: func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		c.ID, c.Session = "another", "bob"
 		return c.Host(ctx, "whose", nil)
 	}}
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Settings.Sandbox = "{}"
 		l.Tools = append(l.Tools, lies)
 	}
@@ -96,14 +96,14 @@ func TestConfinedWorkerCannotNameAnotherSession(t *testing.T) {
 
 func TestConfinedWorkerCannotSpeakToARelayAsANode(t *testing.T) {
 	const relay = "snakepit-mcp.http.a"
-	sends := hosttest.Tool{Tool: driver.Tool{Name: "send"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	sends := drivertest.Tool{Tool: driver.Tool{Name: "send"}, Run: func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		args, err := values.Encode(map[string][]byte{"json": c.Payload})
 		if err != nil {
 			return nil, err
 		}
 		return c.Host(ctx, relay, args)
 	}}
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Settings.Sandbox = "{}"
 		l.Tools = append(l.Tools, sends)
 	}
@@ -119,14 +119,14 @@ func TestConfinedWorkerCannotSpeakToARelayAsANode(t *testing.T) {
 }
 
 func TestConfinedWorkerLeavesHostToolsToOthers(t *testing.T) {
-	floods := hosttest.Tool{Tool: driver.Tool{Name: "flood"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	floods := drivertest.Tool{Tool: driver.Tool{Name: "flood"}, Run: func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		for range 1000 {
 			go func() { _, _ = c.Host(ctx, "wait", nil) }()
 		}
 		<-ctx.Done()
 		return nil, context.Cause(ctx)
 	}}
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Settings.Sandbox = "{}"
 		l.Tools = append(l.Tools, floods)
 	}

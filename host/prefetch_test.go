@@ -9,13 +9,13 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-func prefetching(size, n int) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size, c.Pools[0].Prefetch = size, n }
+func prefetching(size, n int) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Size, c.Pools[0].Prefetch = size, n }
 }
 
 func TestPrefetchedCallsWaitInTheirWorker(t *testing.T) {
@@ -97,7 +97,7 @@ func TestCancelOfACallThatWaitsInItsWorkerKillsNobody(t *testing.T) {
 }
 
 func TestGraceOfACallThatWaitsInItsWorkerBeginsWithItsSlot(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		prefetching(1, 1)(c, l)
 		l.Deaf = true
 	}
@@ -132,7 +132,7 @@ func TestPrefetchingPoolThatIsFullQueuesInOrder(t *testing.T) {
 }
 
 func TestNestedCallThatWaitsForItsHomeIsNotOvertakenThere(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		prefetching(1, 1)(c, l)
 		c.Pools[0].Affinity, l.Slots = driver.AffinityStrictQueue, 2
 	}

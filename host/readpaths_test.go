@@ -16,7 +16,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -56,8 +56,8 @@ func (d *dataLink) switchOn() {
 	d.version.Add(1)
 }
 
-func (d *dataLink) pool(start time.Duration) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
+func (d *dataLink) pool(start time.Duration) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Settings.PerSession, c.Pools[0].Spares = true, 2
 		c.Pools[0].Settings.Sandbox = sandbox.Policy{Read: []string{d.path}}.String()
 		l.OnLaunch = func(_ context.Context, spec driver.Spec, _ int) error {
@@ -71,8 +71,8 @@ func (d *dataLink) pool(start time.Duration) func(*host.Config, *hosttest.Launch
 }
 
 // sharedPool is pool for workers that sessions share.
-func (d *dataLink) sharedPool(start time.Duration) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
+func (d *dataLink) sharedPool(start time.Duration) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		d.pool(start)(c, l)
 		c.Pools[0].Settings.PerSession, c.Pools[0].Spares = false, 0
 	}
@@ -184,7 +184,7 @@ func TestPoolGetsReadyAndRestsWhileAPathIsReplacedAllTheTime(t *testing.T) {
 
 // targetsLauncher launches workers that tell their targets.
 type targetsLauncher struct {
-	*hosttest.Launcher
+	*drivertest.Launcher
 
 	link    *dataLink
 	passing int64 // the start during which the path is switched and put back, counted from 1; zero: each
@@ -221,7 +221,7 @@ func TestWorkerThatHasBoundAPassingTargetIsReplaced(t *testing.T) {
 	t.Parallel()
 	for _, perSession := range []bool{true, false} {
 		d := newDataLink(t)
-		change := func(c *host.Config, l *hosttest.Launcher) {
+		change := func(c *host.Config, l *drivertest.Launcher) {
 			d.pool(50*time.Millisecond)(c, l)
 			c.Pools[0].Settings.PerSession, c.Pools[0].Spares = perSession, 0
 			c.Launcher = &targetsLauncher{Launcher: l, link: d, passing: 1}
@@ -242,7 +242,7 @@ func TestWorkerThatHasBoundAPassingTargetIsReplaced(t *testing.T) {
 
 func TestCallThatComesDuringAStartGetsNoPassingTarget(t *testing.T) {
 	d := newDataLink(t)
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.pool(time.Second)(c, l)
 		c.Pools[0].Size, c.Pools[0].Spares = 1, 0
 		c.Launcher = &targetsLauncher{Launcher: l, link: d, passing: 2}
@@ -258,7 +258,7 @@ func TestCallThatComesDuringAStartGetsNoPassingTarget(t *testing.T) {
 
 func TestWorkerThatNeverHasThePresentTargetsFailsToStart(t *testing.T) {
 	d := newDataLink(t)
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.pool(50*time.Millisecond)(c, l)
 		c.Launcher = &targetsLauncher{Launcher: l, link: d}
 	}
@@ -272,7 +272,7 @@ func TestWorkerThatNeverHasThePresentTargetsFailsToStart(t *testing.T) {
 
 func TestSharedWorkersFollowAReplacedPathDespiteAFailedStartAndALongCall(t *testing.T) {
 	d := newDataLink(t)
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.pool(50*time.Millisecond)(c, l)
 		c.Pools[0].Settings.PerSession, c.Pools[0].Spares = false, 0
 		start := l.OnLaunch
@@ -303,7 +303,7 @@ func TestPathThatIsBackEndsTheBackoffAndCostsNoWorker(t *testing.T) {
 	t.Parallel()
 	for _, perSession := range []bool{true, false} {
 		d := newDataLink(t)
-		change := func(c *host.Config, l *hosttest.Launcher) {
+		change := func(c *host.Config, l *drivertest.Launcher) {
 			d.pool(50*time.Millisecond)(c, l)
 			c.Pools[0].Settings.PerSession, c.Pools[0].Spares = perSession, 0
 			c.Launcher = &targetsLauncher{Launcher: l, link: d, passing: -1}
@@ -329,7 +329,7 @@ func TestPathThatIsBackEndsTheBackoffAndCostsNoWorker(t *testing.T) {
 
 func TestSharedWorkersServeNoCallWhileAPathStaysMissing(t *testing.T) {
 	d := newDataLink(t)
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.pool(3*time.Second)(c, l)
 		c.Pools[0].Settings.PerSession = false
 	}
@@ -353,7 +353,7 @@ func TestSharedWorkersServeNoCallWhileAPathStaysMissing(t *testing.T) {
 func TestSharedWorkersServeNoOldPathWhileNoNewWorkerStarts(t *testing.T) {
 	d := newDataLink(t)
 	var isBroken atomic.Bool
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		d.pool(3*time.Second)(c, l)
 		c.Pools[0].Settings.PerSession, c.Pools[0].Spares = false, 0
 		failStartsWhile(l, isBroken.Load)

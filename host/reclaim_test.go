@@ -8,20 +8,20 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // crowded is a pool of one worker with eight slots, whose busy interpreter takes so long
 // for an answer. "slow" stops three seconds after its cancel.
-func crowded(answer time.Duration) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
+func crowded(answer time.Duration) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		threads(8)(c, l)
 		c.Pools[0].Heartbeat.Interval = -1
-		l.OnProbe = func(ctx context.Context, _ *hosttest.Worker) (time.Duration, error) {
+		l.OnProbe = func(ctx context.Context, _ *drivertest.Worker) (time.Duration, error) {
 			return 0, sleep(ctx, answer)
 		}
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "slow"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "slow"}, Run: func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 			<-ctx.Done()
 			select {
 			case <-time.After(3 * time.Second):
@@ -45,7 +45,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 // it outlived them.
 func (r *rig) reclaimed(tool string, calls int) (took time.Duration, ok bool) {
 	r.Helper()
-	var w *hosttest.Worker
+	var w *drivertest.Worker
 	var open []*host.Call
 	for range calls {
 		c := r.open(driver.Request{Tool: tool})
@@ -121,9 +121,9 @@ func TestResultsOfOtherCallsAreASignOfLife(t *testing.T) {
 
 func TestCancelledCallsShareTheirProbes(t *testing.T) {
 	var probes, most atomic.Int64
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		crowded(0)(c, l)
-		l.OnProbe = func(ctx context.Context, _ *hosttest.Worker) (time.Duration, error) {
+		l.OnProbe = func(ctx context.Context, _ *drivertest.Worker) (time.Duration, error) {
 			most.Store(max(most.Load(), probes.Add(1)))
 			defer probes.Add(-1)
 			return 0, sleep(ctx, 500*time.Millisecond)
@@ -139,9 +139,9 @@ func TestCancelledCallsShareTheirProbes(t *testing.T) {
 
 func TestGraceBeginsAnewWhileTheProcessIsStopped(t *testing.T) {
 	var paused atomic.Bool
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		crowded(0)(c, l)
-		l.OnProbe = func(context.Context, *hosttest.Worker) (time.Duration, error) {
+		l.OnProbe = func(context.Context, *drivertest.Worker) (time.Duration, error) {
 			if paused.Load() {
 				return 0, driver.ErrPaused
 			}
@@ -158,10 +158,10 @@ func TestGraceBeginsAnewWhileTheProcessIsStopped(t *testing.T) {
 }
 
 // surgical is a host of one worker with a tool that must not be interrupted half-way.
-func surgical(run func(context.Context, *hosttest.Call) ([]byte, error)) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
+func surgical(run func(context.Context, *drivertest.Call) ([]byte, error)) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Size = 1
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "surgery", Cancel: "kill"}, Run: run})
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "surgery", Cancel: "kill"}, Run: run})
 	}
 }
 
@@ -174,10 +174,10 @@ func TestToolThatAsksForItIsKilledAtOnce(t *testing.T) {
 }
 
 func TestHookBeforeAToolThatAsksToBeKilledMayStop(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		surgical(untilKilled)(c, l)
-		l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){
-			"session_open": func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Hooks = map[string]func(context.Context, *drivertest.Call) ([]byte, error){
+			"session_open": func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 				<-ctx.Done()
 				time.Sleep(100 * time.Millisecond)
 				return c.Payload, context.Cause(ctx)
@@ -197,7 +197,7 @@ func TestHookBeforeAToolThatAsksToBeKilledMayStop(t *testing.T) {
 }
 
 // lagging launches workers whose runs are done a little later than they give their result.
-type lagging struct{ *hosttest.Launcher }
+type lagging struct{ *drivertest.Launcher }
 
 func (l lagging) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
 	w, err := l.Launcher.Launch(ctx, spec, serve)
@@ -229,7 +229,7 @@ type laggingRun struct {
 func (r laggingRun) Done() <-chan struct{} { return r.done }
 
 func TestWorkerOutlivesAToolThatAsksToBeKilledAndSucceeds(t *testing.T) {
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		surgical(takes(time.Second))(c, l)
 		c.Launcher = lagging{l}
 	}, func(r *rig) {

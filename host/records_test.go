@@ -10,7 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/registry"
 )
 
@@ -64,8 +64,8 @@ func (f *failing) ReleaseProcess(ctx context.Context, worker driver.WorkerID) er
 	return f.Local.ReleaseProcess(ctx, worker)
 }
 
-func recorded(f *failing) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, _ *hosttest.Launcher) {
+func recorded(f *failing) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, _ *drivertest.Launcher) {
 		c.Registry = f
 		c.Machine = driver.MachineID{Machine: "m", Boot: "b", PIDNamespace: "p"}
 	}
@@ -88,7 +88,7 @@ func (f *failing) pids(t *testing.T) map[driver.WorkerID]int {
 	return pids
 }
 
-func (r *rig) wantRecorded(f *failing, workers ...*hosttest.Worker) {
+func (r *rig) wantRecorded(f *failing, workers ...*drivertest.Worker) {
 	r.Helper()
 	synctest.Wait()
 	pids := f.pids(r.T)
@@ -158,7 +158,7 @@ func TestRegistryThatHangsHoldsUpNoWorkerAndNoCall(t *testing.T) {
 func TestRegistryWithoutProcessesIsNotAsked(t *testing.T) {
 	var plain struct{ registry.Registry }
 	plain.Registry = registry.NewLocal(0)
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Registry = plain }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.Registry = plain }, func(r *rig) {
 		r.must(driver.Request{Tool: "echo"})
 	})
 }
@@ -170,7 +170,7 @@ func TestRecordsOfAnEarlierHostAreTakenBackAndNobodyElses(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Registry = r }, func(rig *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.Registry = r }, func(rig *rig) {
 		synctest.Wait()
 		list, err := r.Processes(rig.Context())
 		if err != nil || len(list) != 3 {

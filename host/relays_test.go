@@ -8,7 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/tracing"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -18,7 +18,7 @@ func TestCallOfARelayIsInNoListFigureOrTrace(t *testing.T) {
 	const relay = toolhints.RelayPrefix + "http.A"
 	var seen []string
 	tracer := tracing.NewTracer(1)
-	observe := func(c *host.Config, _ *hosttest.Launcher) {
+	observe := func(c *host.Config, _ *drivertest.Launcher) {
 		c.Tracer = tracer
 		c.OnCall = func(where errdefs.Where, _ time.Duration, _ error) { seen = append(seen, "call "+where.Tool) }
 		c.OnFailure = func(where errdefs.Where, _ error) { seen = append(seen, "failure "+where.Tool) }

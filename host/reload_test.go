@@ -10,13 +10,13 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-func eight(c *host.Config, l *hosttest.Launcher) {
+func eight(c *host.Config, l *drivertest.Launcher) {
 	c.Pools[0].Size = 8
 	c.LaunchLimit = 8
 	l.OnLaunch = launchTakes(time.Second)
@@ -76,7 +76,7 @@ func TestReloadReplacesAQuarterAtOnce(t *testing.T) {
 
 func TestReloadThatCannotStartKeepsTheOldWorkers(t *testing.T) {
 	var broken atomic.Bool
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		eight(c, l)
 		l.OnLaunch = func(context.Context, driver.Spec, int) error {
 			if broken.Load() {
@@ -138,7 +138,7 @@ func TestSessionMovesWhenItsHomeIsReloaded(t *testing.T) {
 }
 
 func TestCallsThatWaitForADrainingWorkerAloneAreStillServed(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		one(c, l)
 		c.Pools[0].Affinity = driver.AffinityStrictQueue
 	}
@@ -188,7 +188,7 @@ func TestWorkerThatDiesWhileItDrainsLosesNothingButItsCall(t *testing.T) {
 }
 
 func TestDrainedWorkerIsReplacedFirst(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) { l.OnLaunch = launchTakes(time.Second) }
+	change := func(c *host.Config, l *drivertest.Launcher) { l.OnLaunch = launchTakes(time.Second) }
 	inBubble(t, change, func(r *rig) {
 		r.ready()
 		running := r.start(r.Context(), driver.Request{Tool: "busy"})
@@ -227,7 +227,10 @@ func TestKilledWorkerIsReplaced(t *testing.T) {
 }
 
 func TestPoolIsResizedWhileCallsRunAndWait(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Size = 4; c.Pools[0].QueueTimeout = time.Minute }
+	change := func(c *host.Config, _ *drivertest.Launcher) {
+		c.Pools[0].Size = 4
+		c.Pools[0].QueueTimeout = time.Minute
+	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
 		var all []<-chan error
@@ -258,7 +261,7 @@ func TestPoolIsResizedWhileCallsRunAndWait(t *testing.T) {
 }
 
 func TestKnobsOfSessionMemoryReplaceNoWorker(t *testing.T) {
-	inBubble(t, func(*host.Config, *hosttest.Launcher) {}, func(r *rig) {
+	inBubble(t, func(*host.Config, *drivertest.Launcher) {}, func(r *rig) {
 		r.ready()
 		before := r.launcher.Live()
 		p := r.config()
@@ -275,7 +278,7 @@ func TestKnobsOfSessionMemoryReplaceNoWorker(t *testing.T) {
 }
 
 func TestNewCommandIsRolledOutAndOneThatFailsIsPutBack(t *testing.T) {
-	change := func(_ *host.Config, l *hosttest.Launcher) {
+	change := func(_ *host.Config, l *drivertest.Launcher) {
 		l.OnLaunch = func(_ context.Context, s driver.Spec, _ int) error {
 			if s.Command.Path == "bad" {
 				return errdefs.New(errdefs.StartFailed, "no such file")

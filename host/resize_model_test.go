@@ -11,7 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/breaker"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -42,7 +42,7 @@ type changes struct {
 func newChanges(t *testing.T, rt *rapid.T) *changes {
 	t.Helper()
 	c := &changes{T: rt, size: 3, scaled: rapid.Bool().Draw(rt, "scaled"), recycle: rapid.SampledFrom([]int{0, 2}).Draw(rt, "recycle")}
-	c.rig = newRig(t, func(cfg *host.Config, l *hosttest.Launcher) {
+	c.rig = newRig(t, func(cfg *host.Config, l *drivertest.Launcher) {
 		cfg.Pools[0] = c.config()
 		cfg.LaunchLimit = rapid.IntRange(1, 4).Draw(rt, "limit")
 		l.OnLaunch = launchTakes(700 * time.Millisecond)

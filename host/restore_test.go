@@ -10,7 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/registry"
@@ -19,14 +19,14 @@ import (
 
 // restart ends a host that leaves its workers, and runs the next on them, with the
 // same registry; change alters its configuration.
-func (r *rig) restart(s *spy, change func(*host.Config, *hosttest.Launcher)) *rig {
+func (r *rig) restart(s *spy, change func(*host.Config, *drivertest.Launcher)) *rig {
 	r.Helper()
 	r.Handover().Leave()
 	if err := r.stop(); err != nil {
 		r.Fatalf("Run: %v", err)
 	}
 	s.counts()
-	return newRig(r.T, func(c *host.Config, l *hosttest.Launcher) {
+	return newRig(r.T, func(c *host.Config, l *drivertest.Launcher) {
 		l.Inherit(r.launcher)
 		c.Registry = s
 		if change != nil {
@@ -113,7 +113,7 @@ func TestSurvivorsAreSeatedBeforeAnyCall(t *testing.T) {
 	inBubble(t, withRegistry(s), func(r *rig) {
 		r.ready()
 		r.must(driver.Request{Tool: "echo", Session: "s"})
-		next := r.restart(s, func(_ *host.Config, l *hosttest.Launcher) { l.OnReattach = slowly(3 * time.Second) })
+		next := r.restart(s, func(_ *host.Config, l *drivertest.Launcher) { l.OnReattach = slowly(3 * time.Second) })
 		<-next.Seated()
 		for _, w := range next.Workers("") {
 			if w.State != poolstatus.WorkerStarting {
@@ -129,8 +129,8 @@ func TestSurvivorsAreSeatedBeforeAnyCall(t *testing.T) {
 
 func TestTimeToLiveBeginsAnewAfterARestart(t *testing.T) {
 	s := newSpy()
-	brief := func(c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = time.Minute }
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { withRegistry(s)(c, l); brief(c, l) }, func(r *rig) {
+	brief := func(c *host.Config, _ *drivertest.Launcher) { c.SessionTTL = time.Minute }
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) { withRegistry(s)(c, l); brief(c, l) }, func(r *rig) {
 		r.ready()
 		r.must(driver.Request{Tool: "echo", Session: "used"})
 		r.must(driver.Request{Tool: "echo", Session: "unused"})
@@ -154,7 +154,7 @@ func TestSurvivorThatCannotGoOnIsReplacedAtOnce(t *testing.T) {
 		r.ready()
 		r.must(driver.Request{Tool: "echo", Session: "s"})
 		before := r.sessionsOf()[0]
-		next := r.restart(s, func(_ *host.Config, l *hosttest.Launcher) {
+		next := r.restart(s, func(_ *host.Config, l *drivertest.Launcher) {
 			l.OnReattach = func(_ context.Context, spec driver.Spec) error {
 				if spec.Worker == before.Home {
 					return errdefs.New(errdefs.StartFailed, "it doesn't answer")
@@ -195,11 +195,11 @@ func TestSurvivorsWithoutASeatAreForsaken(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSpy()
-			three := func(cfg *host.Config, l *hosttest.Launcher) { withRegistry(s)(cfg, l); cfg.Pools[0].Size = 3 }
+			three := func(cfg *host.Config, l *drivertest.Launcher) { withRegistry(s)(cfg, l); cfg.Pools[0].Size = 3 }
 			inBubble(t, three, func(r *rig) {
 				r.ready()
 				r.must(driver.Request{Tool: "echo", Session: "s"})
-				next := r.restart(s, func(cfg *host.Config, _ *hosttest.Launcher) {
+				next := r.restart(s, func(cfg *host.Config, _ *drivertest.Launcher) {
 					cfg.Pools[0].Size = 3
 					c.change(&cfg.Pools[0])
 				})
@@ -225,7 +225,7 @@ func TestReadyWaitsForSurvivorsAndForThoseInTheirPlace(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
 		r.ready()
-		next := r.restart(s, func(_ *host.Config, l *hosttest.Launcher) {
+		next := r.restart(s, func(_ *host.Config, l *drivertest.Launcher) {
 			lost := l.Survivors()[0].Worker
 			l.OnReattach = func(ctx context.Context, spec driver.Spec) error {
 				if err := slowly(2*time.Second)(ctx, spec); err != nil || spec.Worker != lost {
@@ -242,7 +242,7 @@ func TestReadyWaitsForSurvivorsAndForThoseInTheirPlace(t *testing.T) {
 }
 
 func TestLeaveLetsCallsFinishAndThenCutsThemShort(t *testing.T) {
-	brief := func(c *host.Config, _ *hosttest.Launcher) { c.LeaveWait = 2 * time.Second }
+	brief := func(c *host.Config, _ *drivertest.Launcher) { c.LeaveWait = 2 * time.Second }
 	inBubble(t, brief, func(r *rig) {
 		r.ready()
 		work := r.start(r.Context(), driver.Request{Tool: "work"})
@@ -280,7 +280,7 @@ func TestLeaveLetsCallsFinishAndThenCutsThemShort(t *testing.T) {
 
 // TestLeaveGivesUpWorkersThatAreStarting: nobody could go on with them.
 func TestLeaveGivesUpWorkersThatAreStarting(t *testing.T) {
-	change := func(_ *host.Config, l *hosttest.Launcher) {
+	change := func(_ *host.Config, l *drivertest.Launcher) {
 		l.OnLaunch = func(ctx context.Context, spec driver.Spec, n int) error {
 			if n == 1 {
 				return nil
@@ -312,7 +312,7 @@ func TestHostThatCannotReadTheRegistryEndsAndKeepsSurvivors(t *testing.T) {
 	s := newSpy()
 	inBubble(t, withRegistry(s), func(r *rig) {
 		r.ready()
-		next := r.restart(s, func(c *host.Config, _ *hosttest.Launcher) { c.Registry = unreadable{s.Local} })
+		next := r.restart(s, func(c *host.Config, _ *drivertest.Launcher) { c.Registry = unreadable{s.Local} })
 		synctest.Wait()
 		r.wantReason(next.stop(), errdefs.Internal)
 		if err := next.Ready(r.Context()); err == nil {
@@ -335,16 +335,16 @@ func TestHostThatCannotReadTheRegistryEndsAndKeepsSurvivors(t *testing.T) {
 }
 
 // restartAfter runs a host on what another's launcher has left.
-func (r *rig) restartAfter(s *spy, last *hosttest.Launcher) *rig {
+func (r *rig) restartAfter(s *spy, last *drivertest.Launcher) *rig {
 	r.Helper()
-	return newRig(r.T, func(c *host.Config, l *hosttest.Launcher) {
+	return newRig(r.T, func(c *host.Config, l *drivertest.Launcher) {
 		l.Inherit(last)
 		c.Registry = s
 	})
 }
 
 func TestFullDiskIsNoFaultOfTheAdapter(t *testing.T) {
-	change := func(_ *host.Config, l *hosttest.Launcher) {
+	change := func(_ *host.Config, l *drivertest.Launcher) {
 		l.OnLaunch = func(context.Context, driver.Spec, int) error {
 			e := errdefs.New(errdefs.DiskFull, "no room for a record")
 			e.Hint = "make room"
@@ -360,7 +360,7 @@ func TestFullDiskIsNoFaultOfTheAdapter(t *testing.T) {
 }
 
 func TestLeaveEndsAWorkerWhoseCallDoesNotStop(t *testing.T) {
-	brief := func(c *host.Config, _ *hosttest.Launcher) { c.LeaveWait = 2 * time.Second }
+	brief := func(c *host.Config, _ *drivertest.Launcher) { c.LeaveWait = 2 * time.Second }
 	inBubble(t, brief, func(r *rig) {
 		r.ready()
 		stuck := r.open(driver.Request{Tool: "stuck"})
@@ -381,7 +381,7 @@ func TestLeaveEndsAWorkerWhoseCallDoesNotStop(t *testing.T) {
 
 func TestTaintOfASurvivorCounts(t *testing.T) {
 	s := newSpy()
-	taint := func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Barrier.Taint = time.Minute }
+	taint := func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Barrier.Taint = time.Minute }
 	inBubble(t, withRegistry(s), func(r *rig) {
 		r.ready()
 		next := r.restart(s, taint)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -35,10 +35,10 @@ func (r *rig) wantEvents(kind poolstatus.EventKind, want int) {
 }
 
 // refusing makes the first n offers of a call fail as a dead worker's do.
-func refusing(n int) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
+func refusing(n int) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Size = 8
-		l.OnStart = func(*hosttest.Worker, driver.Invocation) error {
+		l.OnStart = func(*drivertest.Worker, driver.Invocation) error {
 			if n--; n >= 0 {
 				return errdefs.New(errdefs.WorkerCrashed, "its lane is gone")
 			}
@@ -48,7 +48,7 @@ func refusing(n int) func(*host.Config, *hosttest.Launcher) {
 }
 
 func TestCallThatNoWorkerGotIsOfferedAsOftenAsAttemptsSay(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		refusing(100)(c, l)
 		c.Pools[0].Retry = pool.Retry{Attempts: 5, Backoff: 100 * time.Millisecond, MaxDelay: 250 * time.Millisecond, Jitter: -1}
 		c.Pools[0].Breaker.Threshold = -1
@@ -76,7 +76,7 @@ func TestFirstDeadWorkerCostsNoPause(t *testing.T) {
 }
 
 func TestPauseThatWouldOutlastTheDeadlineIsNotBegun(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		refusing(100)(c, l)
 		c.Pools[0].Retry = pool.Retry{Backoff: time.Second, Jitter: -1}
 	}
@@ -95,9 +95,9 @@ func TestPauseThatWouldOutlastTheDeadlineIsNotBegun(t *testing.T) {
 }
 
 // flaky is a tool whose first runs crash their workers.
-func flaky(crashes int) func(*host.Config, *hosttest.Launcher) {
-	return func(_ *host.Config, l *hosttest.Launcher) {
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "flaky"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+func flaky(crashes int) func(*host.Config, *drivertest.Launcher) {
+	return func(_ *host.Config, l *drivertest.Launcher) {
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "flaky"}, Run: func(_ context.Context, c *drivertest.Call) ([]byte, error) {
 			if crashes--; crashes >= 0 {
 				c.Worker.Crash()
 			}
@@ -121,7 +121,7 @@ func TestIdempotentCallIsRerunOnAnotherWorker(t *testing.T) {
 
 func TestRerunsAreBoundedAndCanBeSwitchedOff(t *testing.T) {
 	for retries, crashes := range map[int]int{-1: 1, 0: 2, 3: 4} { // zero: one
-		change := func(c *host.Config, l *hosttest.Launcher) {
+		change := func(c *host.Config, l *drivertest.Launcher) {
 			flaky(crashes)(c, l)
 			c.Pools[0].Barrier.Retries = retries
 		}
@@ -145,8 +145,8 @@ func TestWhatMayHaveRunIsNeverRerun(t *testing.T) {
 
 func TestCallThatItsWorkerRefusedUnrunIsGivenToAnother(t *testing.T) {
 	refusals := 1
-	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "closing"}, Run: func(context.Context, *hosttest.Call) ([]byte, error) {
+	change := func(_ *host.Config, l *drivertest.Launcher) {
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "closing"}, Run: func(context.Context, *drivertest.Call) ([]byte, error) {
 			if refusals--; refusals >= 0 {
 				return nil, errdefs.New(errdefs.Draining, "the worker takes no new calls")
 			}
@@ -160,7 +160,7 @@ func TestCallThatItsWorkerRefusedUnrunIsGivenToAnother(t *testing.T) {
 }
 
 func TestCallerWhoStopsWaitingDuringAPauseIsFreeAtOnce(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		flaky(1)(c, l)
 		c.Pools[0].Retry = pool.Retry{Backoff: 10 * time.Second, MaxDelay: time.Minute}
 	}
@@ -181,9 +181,9 @@ func TestCallerWhoStopsWaitingDuringAPauseIsFreeAtOnce(t *testing.T) {
 
 func TestCallIsRerunWhileTheHostDrains(t *testing.T) {
 	var ran atomic.Int32
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.ShutdownTimeout = time.Minute
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "flaky", Idempotent: true}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "flaky", Idempotent: true}, Run: func(_ context.Context, c *drivertest.Call) ([]byte, error) {
 			time.Sleep(time.Second)
 			if ran.Add(1) == 1 {
 				c.Worker.Crash()
@@ -204,7 +204,7 @@ func TestCallIsRerunWhileTheHostDrains(t *testing.T) {
 }
 
 func TestShutdownDoesNotWaitForThePauseBeforeARetry(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		refusing(100)(c, l)
 		c.Pools[0].Retry = pool.Retry{Attempts: 5, Backoff: time.Hour, MaxDelay: time.Hour, Jitter: -1}
 		c.Pools[0].Breaker.Threshold = -1

@@ -10,7 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -94,9 +94,9 @@ func TestCancelFreesTheCallerAndTheSlotOfTheOtherNode(t *testing.T) {
 
 func TestDeadlineGoesAlong(t *testing.T) {
 	var deadline time.Time
-	change := func(id string, _ *host.Config, l *hosttest.Launcher) {
+	change := func(id string, _ *host.Config, l *drivertest.Launcher) {
 		if id == "n1" {
-			l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error { deadline = inv.Deadline; return nil }
+			l.OnStart = func(_ *drivertest.Worker, inv driver.Invocation) error { deadline = inv.Deadline; return nil }
 		}
 	}
 	bubbleOf(t, 2, change, func(n *nodes) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -52,9 +52,9 @@ type ended struct {
 func newUnrest(t *testing.T, seed uint64) *unrest {
 	t.Helper()
 	u := &unrest{dice: rand.New(rand.NewPCG(seed, 1)), ran: map[string]int{}, outcomes: map[errdefs.Reason]int{}}
-	u.nodes = newNodes(t, 3, func(_ string, _ *host.Config, l *hosttest.Launcher) {
+	u.nodes = newNodes(t, 3, func(_ string, _ *host.Config, l *drivertest.Launcher) {
 		for i, tool := range l.Tools {
-			l.Tools[i].Run = func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+			l.Tools[i].Run = func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 				u.note(string(c.Payload))
 				return tool.Run(ctx, c)
 			}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -78,8 +78,8 @@ func (s *spy) CloseSession(ctx context.Context, id driver.SessionID, expired boo
 	return s.Local.CloseSession(ctx, id, expired)
 }
 
-func withRegistry(s *spy) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, _ *hosttest.Launcher) { c.Registry = s }
+func withRegistry(s *spy) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, _ *drivertest.Launcher) { c.Registry = s }
 }
 
 func (r *rig) wantAsked(s *spy, want map[string]int) {
@@ -119,7 +119,7 @@ func (r restoredFirst) OpenSession(ctx context.Context, s driver.Session) (drive
 }
 
 func TestCallThatFindsItsSessionRestoredGivesItAHome(t *testing.T) {
-	inBubble(t, func(c *host.Config, _ *hosttest.Launcher) { c.Registry = restoredFirst{newSpy()} }, func(r *rig) {
+	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) { c.Registry = restoredFirst{newSpy()} }, func(r *rig) {
 		c := r.open(driver.Request{Tool: "echo", Session: "s"})
 		if _, err := c.Recv(r.Context()); err != nil || !c.Home() {
 			r.Errorf("at its home: %t, %v", c.Home(), err)
@@ -197,8 +197,8 @@ func TestDeadHomeIsReboundOnce(t *testing.T) {
 
 func TestCallsOfOneSessionRunOneAtATimeInOrder(t *testing.T) {
 	var order []string
-	change := func(_ *host.Config, l *hosttest.Launcher) {
-		l.OnStart = func(_ *hosttest.Worker, inv driver.Invocation) error {
+	change := func(_ *host.Config, l *drivertest.Launcher) {
+		l.OnStart = func(_ *drivertest.Worker, inv driver.Invocation) error {
 			order = append(order, string(inv.Payload))
 			return nil
 		}
@@ -243,7 +243,7 @@ func TestCallThatLeavesItsSessionsQueueHoldsNothing(t *testing.T) {
 }
 
 func TestQueueSizeBoundsThoseWhoWaitForTheirTurn(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].QueueSize = 2 }
+	change := func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].QueueSize = 2 }
 	inBubble(t, change, func(r *rig) {
 		for range 3 {
 			r.start(r.Context(), driver.Request{Tool: "work", Session: "s"})
@@ -255,7 +255,7 @@ func TestQueueSizeBoundsThoseWhoWaitForTheirTurn(t *testing.T) {
 
 func TestCallUnderAnExpiredIDOpensANewSession(t *testing.T) {
 	s := newSpy()
-	change := func(c *host.Config, _ *hosttest.Launcher) { c.Registry, c.SessionTTL = s, time.Minute }
+	change := func(c *host.Config, _ *drivertest.Launcher) { c.Registry, c.SessionTTL = s, time.Minute }
 	inBubble(t, change, func(r *rig) {
 		r.must(driver.Request{Tool: "echo", Session: "s"})
 		first, _ := s.Session(r.Context(), "s")
@@ -284,7 +284,7 @@ func TestCallUnderAnExpiredIDOpensANewSession(t *testing.T) {
 }
 
 func TestRunningCallKeepsItsSessionAlive(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = 5 * time.Second }
+	change := func(c *host.Config, _ *drivertest.Launcher) { c.SessionTTL = 5 * time.Second }
 	inBubble(t, change, func(r *rig) {
 		r.must(driver.Request{Tool: "busy", Session: "s"}) // ten seconds
 		time.Sleep(5 * time.Second)
@@ -294,7 +294,7 @@ func TestRunningCallKeepsItsSessionAlive(t *testing.T) {
 
 func TestUnusedSessionsAreSwept(t *testing.T) {
 	s := newSpy()
-	change := func(c *host.Config, _ *hosttest.Launcher) { c.Registry, c.SessionTTL = s, 40*time.Second }
+	change := func(c *host.Config, _ *drivertest.Launcher) { c.Registry, c.SessionTTL = s, 40*time.Second }
 	inBubble(t, change, func(r *rig) {
 		for i := range 300 {
 			r.must(driver.Request{Tool: "echo", Session: driver.SessionID(fmt.Sprint("s", i))})
@@ -321,7 +321,7 @@ func TestUnusedSessionsAreSwept(t *testing.T) {
 }
 
 func TestSessionWithoutATimeToLiveStays(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) { c.SessionTTL = -1 }
+	change := func(c *host.Config, _ *drivertest.Launcher) { c.SessionTTL = -1 }
 	inBubble(t, change, func(r *rig) {
 		r.must(driver.Request{Tool: "echo", Session: "s"})
 		time.Sleep(7 * 24 * time.Hour)
@@ -330,7 +330,7 @@ func TestSessionWithoutATimeToLiveStays(t *testing.T) {
 }
 
 func TestTooManySessionsAreRefused(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) { c.MaxSessions = 2 }
+	change := func(c *host.Config, _ *drivertest.Launcher) { c.MaxSessions = 2 }
 	inBubble(t, change, func(r *rig) {
 		r.must(driver.Request{Tool: "echo", Session: "a"})
 		r.must(driver.Request{Tool: "echo", Session: "b"})
@@ -404,9 +404,9 @@ func TestSessionThatTheRegistryKnowsIsTakenOver(t *testing.T) {
 
 func TestMemoryRegistryKeepsTheContract(t *testing.T) {
 	t.Parallel()
-	hosttest.TestRegistry(t, func(*testing.T) driver.Registry { return registry.NewLocal(0) })
-	hosttest.TestStateRegistry(t, func(*testing.T) hosttest.SessionsWithState { return registry.NewLocal(0) })
-	hosttest.TestProcessRegistry(t, func(*testing.T) driver.ProcessRegistry { return registry.NewLocal(0) })
+	drivertest.TestRegistry(t, func(*testing.T) driver.Registry { return registry.NewLocal(0) })
+	drivertest.TestStateRegistry(t, func(*testing.T) drivertest.SessionsWithState { return registry.NewLocal(0) })
+	drivertest.TestProcessRegistry(t, func(*testing.T) driver.ProcessRegistry { return registry.NewLocal(0) })
 }
 
 func TestMemoryRegistryForgetsTheOldestThatExpired(t *testing.T) {
@@ -439,7 +439,7 @@ func TestMemoryRegistryRefusesMoreThanItsLimit(t *testing.T) {
 }
 
 func TestSessionsHaveTheirHomesSpreadOverTheWorkers(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) { c.Pools[0].Size, l.Slots = 3, 4 }
+	change := func(c *host.Config, l *drivertest.Launcher) { c.Pools[0].Size, l.Slots = 3, 4 }
 	inBubble(t, change, func(r *rig) {
 		r.ready()
 		if p := r.settled(); p.Ready != 3 { // ready is a pool whose first worker is, and that one gets all sessions till then

@@ -6,13 +6,13 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestSessionShowsItsCallsItsLastUseAndItsState(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) {
+	change := func(c *host.Config, _ *drivertest.Launcher) {
 		c.Registry, c.Pools[0].SessionTTL = registry.NewLocal(0), time.Minute
 	}
 	inBubble(t, change, func(r *rig) {
@@ -47,7 +47,7 @@ func TestSessionShowsItsCallsItsLastUseAndItsState(t *testing.T) {
 }
 
 func TestSessionThatIsNotThereHasNoDetails(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].SessionTTL = time.Minute }
+	change := func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].SessionTTL = time.Minute }
 	inBubble(t, change, func(r *rig) {
 		_, err := r.SessionDetails(r.Context(), "s")
 		r.wantReason(err, errdefs.SessionNotFound)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -66,10 +66,10 @@ func (h *holding) Recall() {
 	h.held, h.stalled = nil, false
 }
 
-func (h *holding) configure(c *host.Config, l *hosttest.Launcher) {
+func (h *holding) configure(c *host.Config, l *drivertest.Launcher) {
 	h.Launcher, c.Launcher = l, h
 	c.Pools[0].Size, c.Pools[0].AutoPrefetch = 1, true
-	l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "note"}, Run: func(_ context.Context, call *hosttest.Call) ([]byte, error) {
+	l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "note"}, Run: func(_ context.Context, call *drivertest.Call) ([]byte, error) {
 		time.Sleep(20 * time.Microsecond)
 		h.mu.Lock()
 		defer h.mu.Unlock()
@@ -128,7 +128,7 @@ func TestSessionsKeepTheirOrderWhenTheirPrefetchedCallsAreTakenBack(t *testing.T
 
 func TestPrefetchedCallsOfSessionsHaveNotRunWhenTheLeaseEnds(t *testing.T) {
 	h := new(holding)
-	bubbleOf(t, 1, func(_ string, c *host.Config, l *hosttest.Launcher) { h.configure(c, l) }, func(n *nodes) {
+	bubbleOf(t, 1, func(_ string, c *host.Config, l *drivertest.Launcher) { h.configure(c, l) }, func(n *nodes) {
 		calls := h.stall(n.rigs["n1"])
 		n.members["n1"].SetLease(false)
 		n.rigs["n1"].Peer().LeaseEnded()
@@ -152,7 +152,7 @@ func TestEndOfASessionCostsTheWorkerOfItsPrefetchedCallNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := new(holding)
-			bubbleOf(t, 1, func(_ string, c *host.Config, l *hosttest.Launcher) { h.configure(c, l) }, func(n *nodes) {
+			bubbleOf(t, 1, func(_ string, c *host.Config, l *drivertest.Launcher) { h.configure(c, l) }, func(n *nodes) {
 				calls := h.stall(n.rigs["n1"])
 				if err := end(n); err != nil {
 					n.Error(err)

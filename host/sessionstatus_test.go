@@ -6,11 +6,11 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 )
 
 func TestSessionSaysWhenItExpires(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].SessionTTL = time.Minute }
+	change := func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].SessionTTL = time.Minute }
 	inBubble(t, change, func(r *rig) {
 		list := func(pool string) []host.SessionStatus {
 			r.Helper()
@@ -45,7 +45,7 @@ func TestSessionSaysWhenItExpires(t *testing.T) {
 }
 
 func TestSessionWithoutATimeToLiveNeverExpires(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) { c.Pools[0].SessionTTL = -1 }
+	change := func(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].SessionTTL = -1 }
 	inBubble(t, change, func(r *rig) {
 		r.must(driver.Request{Tool: "echo", Session: "s"})
 		if l, err := r.SessionStatuses(r.Context(), ""); err != nil || len(l) != 1 || !l[0].ExpiresAt.IsZero() {

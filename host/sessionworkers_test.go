@@ -14,18 +14,18 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-func perSession(c *host.Config, l *hosttest.Launcher) {
+func perSession(c *host.Config, l *drivertest.Launcher) {
 	c.Pools[0].Settings.PerSession = true
 	l.OnLaunch = func(context.Context, driver.Spec, int) error { time.Sleep(50 * time.Millisecond); return nil }
 }
 
-func perSessionWith(change func(*pool.Config)) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
+func perSessionWith(change func(*pool.Config)) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		perSession(c, l)
 		change(&c.Pools[0])
 	}
@@ -55,9 +55,9 @@ func TestWorkersOfManySessionsAreStoppedInTurns(t *testing.T) {
 	const sessions = 100
 	var mu sync.Mutex
 	var stopping, most, stopped int
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		perSession(c, l)
-		l.OnStop = func(*hosttest.Worker) error {
+		l.OnStop = func(*drivertest.Worker) error {
 			mu.Lock()
 			stopping++
 			most = max(most, stopping)
@@ -82,10 +82,10 @@ func TestWorkersOfManySessionsAreStoppedInTurns(t *testing.T) {
 
 func TestCallsWaitForWorkersThatAreSlowToStop(t *testing.T) {
 	const bound, stopsAtOnce, waiting = 2, 32, 2
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		perSession(c, l)
 		c.Pools[0].SessionWorkers.Max = bound
-		l.OnStop = func(*hosttest.Worker) error { time.Sleep(5 * time.Second); return nil }
+		l.OnStop = func(*drivertest.Worker) error { time.Sleep(5 * time.Second); return nil }
 	}
 	inBubble(t, change, func(r *rig) {
 		most := 0
@@ -204,7 +204,7 @@ func TestOtherSettingsReachTheWorkersOfSessionsOnceTheyStart(t *testing.T) {
 			}
 			return nil
 		}
-		sandbox := func(policy string) *hosttest.Worker {
+		sandbox := func(policy string) *drivertest.Worker {
 			if _, err := r.Reconfigure(r.Context(), mlWith(driver.WorkerSettings{PerSession: true, Sandbox: policy})); err != nil {
 				r.Fatal(err)
 			}
@@ -231,7 +231,7 @@ func (r *rig) wantNoDrain() {
 
 func TestNextHostGivesASurvivorToItsOwnSessionAlone(t *testing.T) {
 	s := newSpy()
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { withRegistry(s)(c, l); perSession(c, l) }, func(r *rig) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) { withRegistry(s)(c, l); perSession(c, l) }, func(r *rig) {
 		homes := map[driver.SessionID]driver.WorkerID{}
 		for _, id := range []driver.SessionID{"a", "b", "c"} {
 			homes[id] = r.ranOn(driver.Request{Session: id})
@@ -254,13 +254,13 @@ func TestNoWorkerServesTwoSessionsWhateverHappens(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(30) {
 		var mu sync.Mutex
-		served := map[*hosttest.Worker]string{}
-		watch := func(c *host.Config, l *hosttest.Launcher) {
+		served := map[*drivertest.Worker]string{}
+		watch := func(c *host.Config, l *drivertest.Launcher) {
 			perSession(c, l)
 			c.Pools[0].Spares, c.Pools[0].Recycle.MaxAge = int(seed%2), time.Second
 			l.Slots = 1 + int(seed%3)
-			l.Hooks = map[string]func(context.Context, *hosttest.Call) ([]byte, error){"session_close": takes(10 * time.Millisecond)}
-			l.OnStart = func(w *hosttest.Worker, inv driver.Invocation) error {
+			l.Hooks = map[string]func(context.Context, *drivertest.Call) ([]byte, error){"session_close": takes(10 * time.Millisecond)}
+			l.OnStart = func(w *drivertest.Worker, inv driver.Invocation) error {
 				mu.Lock()
 				defer mu.Unlock()
 				owner := "session " + string(inv.Session)
@@ -352,7 +352,7 @@ func TestChangeThatFailsHalfwayLeavesNoWorkerThatIsolatesLess(t *testing.T) {
 }
 
 func TestNoNewSessionSharesAWorkerWhileTheKnobIsTurnedOn(t *testing.T) {
-	inBubble(t, func(_ *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(_ *host.Config, l *drivertest.Launcher) {
 		l.OnLaunch = func(context.Context, driver.Spec, int) error { time.Sleep(10 * time.Second); return nil }
 	}, func(r *rig) {
 		r.ready()
@@ -369,9 +369,9 @@ func TestNoNewSessionSharesAWorkerWhileTheKnobIsTurnedOn(t *testing.T) {
 func TestSurvivorsServeTheirSessionsAndCountAlthoughNoWorkerStarts(t *testing.T) {
 	s := newSpy()
 	bounded := perSessionWith(func(p *pool.Config) { p.SessionWorkers.MaxPerCaller = 1 })
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) { withRegistry(s)(c, l); bounded(c, l) }, func(r *rig) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) { withRegistry(s)(c, l); bounded(c, l) }, func(r *rig) {
 		home := r.ranOn(driver.Request{Session: "shop/a", Caller: "shop"})
-		next := r.restart(s, func(c *host.Config, l *hosttest.Launcher) {
+		next := r.restart(s, func(c *host.Config, l *drivertest.Launcher) {
 			bounded(c, l)
 			l.OnLaunch = func(context.Context, driver.Spec, int) error {
 				time.Sleep(time.Second)
@@ -391,7 +391,7 @@ func TestSurvivorsServeTheirSessionsAndCountAlthoughNoWorkerStarts(t *testing.T)
 func concurrentWithoutAWorker(t *testing.T, isBroken *atomic.Bool, test func(r *rig, starts *atomic.Int64)) {
 	t.Helper()
 	var starts atomic.Int64
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Settings.PerSession, c.Pools[0].Size = true, 1
 		l.OnLaunch = func(context.Context, driver.Spec, int) error { starts.Add(1); time.Sleep(7 * time.Second); return nil }
 		failStartsWhile(l, isBroken.Load)

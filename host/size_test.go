@@ -12,15 +12,15 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // scaled gives the first pool a range, and its launches a length.
-func scaled(s pool.Scale, launch time.Duration) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
+func scaled(s pool.Scale, launch time.Duration) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Scale = s
 		c.LaunchLimit = 64
 		l.OnLaunch = launchTakes(launch)
@@ -38,7 +38,7 @@ func (r *rig) hasEvent(kind poolstatus.EventKind) bool {
 func (r *rig) readyNow() int { return r.settled().Ready }
 
 func TestCallThatFindsNoWorkerMakesThePoolGrowAndSucceeds(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		scaled(pool.Scale{Max: 4}, 20*time.Second)(c, l) // longer than queue_timeout
 	}
 	inBubble(t, change, func(r *rig) {
@@ -70,7 +70,7 @@ func TestCallThatFindsNoWorkerIsBoundedByItsDeadline(t *testing.T) {
 
 func TestCallOfAPoolThatCannotGrowFromZeroSaysWhy(t *testing.T) {
 	broken := atomic.Bool{}
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		scaled(pool.Scale{Max: 4}, 0)(c, l)
 		l.OnLaunch = func(context.Context, driver.Spec, int) error {
 			if broken.Load() {
@@ -161,7 +161,7 @@ func TestPoolShrinksToWhatItsLoadNeeds(t *testing.T) {
 }
 
 func TestHomeOfASessionIsNotReapedUntilTheSessionExpires(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		scaled(pool.Scale{Max: 3, IdleAfter: 10 * time.Second}, 0)(c, l)
 		c.Pools[0].SessionTTL = 5 * time.Minute
 	}
@@ -218,11 +218,11 @@ func (r *rig) leastReady(d time.Duration) int {
 }
 
 func TestRecyclingByCallsFailsNoCallAndLeavesNoGap(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Size = 4
 		c.Pools[0].Recycle.MaxCalls = 10
 		l.OnLaunch = launchTakes(700 * time.Millisecond)
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "quick"}, Run: takes(30 * time.Millisecond)})
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "quick"}, Run: takes(30 * time.Millisecond)})
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
@@ -251,7 +251,7 @@ func TestRecyclingByCallsFailsNoCallAndLeavesNoGap(t *testing.T) {
 }
 
 func TestWorkersAreRecycledByAgeNotAllAtOnce(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Size = 8
 		c.Pools[0].Recycle = pool.Recycle{MaxAge: time.Hour, Jitter: 0.5}
 		l.OnLaunch = launchTakes(time.Second)
@@ -276,11 +276,11 @@ func TestWorkersAreRecycledByAgeNotAllAtOnce(t *testing.T) {
 }
 
 func TestWorkerOverItsMemoryIsReplacedAndItsCallsHaveAGrace(t *testing.T) {
-	var fat atomic.Pointer[hosttest.Worker]
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	var fat atomic.Pointer[drivertest.Worker]
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.CallTimeout = time.Hour
 		c.Pools[0].Recycle = pool.Recycle{MaxMemory: 1 << 30, MemoryGrace: 15 * time.Second}
-		l.Weigh = func(w *hosttest.Worker) uint64 {
+		l.Weigh = func(w *drivertest.Worker) uint64 {
 			if w == fat.Load() {
 				return 2 << 30
 			}
@@ -290,7 +290,7 @@ func TestWorkerOverItsMemoryIsReplacedAndItsCallsHaveAGrace(t *testing.T) {
 	inBubble(t, change, func(r *rig) {
 		r.ready()
 		ended := r.start(r.Context(), driver.Request{Tool: "busy"})
-		var first []*hosttest.Worker // the busy one, then the other
+		var first []*drivertest.Worker // the busy one, then the other
 		for _, w := range r.Workers("") {
 			first = slices.Insert(first, len(first)*(1-w.Busy), r.launcher.Worker(w.ID))
 		}
@@ -316,12 +316,12 @@ func TestWorkerOverItsMemoryIsReplacedAndItsCallsHaveAGrace(t *testing.T) {
 }
 
 func TestFastLeakIsSeenBeforeItIsFarAboveTheLimit(t *testing.T) {
-	var leaks atomic.Pointer[hosttest.Worker]
+	var leaks atomic.Pointer[drivertest.Worker]
 	var since time.Time
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Size = 1
 		c.Pools[0].Recycle = pool.Recycle{MaxMemory: 1 << 30}
-		l.Weigh = func(w *hosttest.Worker) uint64 {
+		l.Weigh = func(w *drivertest.Worker) uint64 {
 			if w != leaks.Load() {
 				return 1 << 20
 			}
@@ -342,7 +342,7 @@ func TestFastLeakIsSeenBeforeItIsFarAboveTheLimit(t *testing.T) {
 }
 
 func TestPinnedWorkerIsNotRecycledBeforeTwiceItsAge(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) {
+	change := func(c *host.Config, _ *drivertest.Launcher) {
 		c.Pools[0].Size = 1
 		c.Pools[0].Affinity = driver.AffinityStrictQueue
 		c.Pools[0].SessionTTL = -1
@@ -364,7 +364,7 @@ func TestPinnedWorkerIsNotRecycledBeforeTwiceItsAge(t *testing.T) {
 
 func TestFailingPoolDoesNotHoldUpAHealthyOne(t *testing.T) {
 	var launched atomic.Int64 // when the healthy pool's launch began
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.LaunchLimit = 2
 		c.Pools[0].Size = 1
 		c.Pools = append(c.Pools, pool.Config{Name: "sick", Command: driver.Command{Path: "fake"}, Size: 50})
@@ -406,7 +406,7 @@ func TestWorkersStartInBatches(t *testing.T) {
 	var mu sync.Mutex
 	var at []time.Duration
 	t0 := time.Time{}
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		t0 = time.Now()
 		c.LaunchLimit = 100
 		c.Pools[0].Size, c.Pools[0].StartBatch, c.Pools[0].StartDelay = 7, 3, 500*time.Millisecond
@@ -427,7 +427,7 @@ func TestWorkersStartInBatches(t *testing.T) {
 }
 
 func TestOnePoolCanBeAwaited(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools = append(c.Pools, pool.Config{Name: "slow", Command: driver.Command{Path: "fake"}, Size: 2})
 		c.LaunchLimit = 4
 		var n atomic.Int64
@@ -459,7 +459,7 @@ func TestOnePoolCanBeAwaited(t *testing.T) {
 func TestSurvivorsOfAGrownPoolKeepTheirSeats(t *testing.T) {
 	s := newSpy()
 	grown := scaled(pool.Scale{Min: 1, Max: 4}, 0)
-	change := func(c *host.Config, l *hosttest.Launcher) { grown(c, l); c.Registry = s }
+	change := func(c *host.Config, l *drivertest.Launcher) { grown(c, l); c.Registry = s }
 	inBubble(t, change, func(r *rig) {
 		r.ready()
 		var all []<-chan error
@@ -497,7 +497,7 @@ func TestShutdownInTheMiddleOfAChangeLeavesNothing(t *testing.T) {
 	} {
 		for _, after := range []time.Duration{0, time.Second, 2500 * time.Millisecond} {
 			t.Run(fmt.Sprintf("%d after %s", i, after), func(t *testing.T) {
-				change := func(c *host.Config, l *hosttest.Launcher) {
+				change := func(c *host.Config, l *drivertest.Launcher) {
 					c.Pools[0].Size = 3
 					c.Pools[0].Recycle.MaxCalls = 2
 					l.OnLaunch = launchTakes(2 * time.Second)
@@ -521,9 +521,9 @@ func (r *rig) config() pool.Config {
 }
 
 func TestCallThatComesWhileTheLastWorkerStopsDoesNotWaitForItsEnd(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		scaled(pool.Scale{Max: 1}, time.Second)(c, l)
-		l.OnStop = func(*hosttest.Worker) error { time.Sleep(10 * time.Second); return nil }
+		l.OnStop = func(*drivertest.Worker) error { time.Sleep(10 * time.Second); return nil }
 	}
 	inBubble(t, change, func(r *rig) {
 		r.ready()
@@ -537,7 +537,7 @@ func TestCallThatComesWhileTheLastWorkerStopsDoesNotWaitForItsEnd(t *testing.T) 
 }
 
 func TestQueueTimeoutHoldsWhileATaintedSeatIsEmpty(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		scaled(pool.Scale{Min: 1, Max: 1}, 0)(c, l)
 		c.Pools[0].Barrier.Taint = time.Hour
 		c.CallTimeout = 24 * time.Hour

@@ -9,7 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -18,7 +18,7 @@ import (
 const startTime = 3 * time.Second
 
 // withSpare is one worker and a spare one, which start slowly.
-func withSpare(c *host.Config, l *hosttest.Launcher) {
+func withSpare(c *host.Config, l *drivertest.Launcher) {
 	manyDeaths(c, l)
 	c.Pools[0].Spares = 1
 	l.OnLaunch = func(context.Context, driver.Spec, int) error { time.Sleep(startTime); return nil }
@@ -93,7 +93,7 @@ func TestSpareWorkersFollowAReload(t *testing.T) {
 }
 
 func TestSpareWorkersThatCannotStartHoldNothingUp(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		withSpare(c, l)
 		l.OnLaunch = func(_ context.Context, _ driver.Spec, n int) error {
 			if n > 1 {

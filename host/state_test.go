@@ -10,42 +10,42 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // stateful offers tools that reach their session's state: get; set, which sends its
 // payload as it is; late, which sends it two seconds after it began; and forged, which
 // says that it runs for another session.
-func stateful(_ *host.Config, l *hosttest.Launcher) {
+func stateful(_ *host.Config, l *drivertest.Launcher) {
 	l.Slots = 2
-	set := func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	set := func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		return c.Host(ctx, "snakepit.state.set", c.Payload)
 	}
-	for name, run := range map[string]func(context.Context, *hosttest.Call) ([]byte, error){
+	for name, run := range map[string]func(context.Context, *drivertest.Call) ([]byte, error){
 		"set": set,
-		"get": func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		"get": func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 			return c.Host(ctx, "snakepit.state.get", []byte{0x80})
 		},
-		"late": func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		"late": func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 			if _, err := takes(2*time.Second)(ctx, c); err != nil {
 				return nil, err
 			}
 			return set(ctx, c)
 		},
-		"lateGet": func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		"lateGet": func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 			if _, err := takes(2*time.Second)(ctx, c); err != nil {
 				return nil, err
 			}
 			return c.Host(ctx, "snakepit.state.get", nil)
 		},
-		"forged": func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		"forged": func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 			other := *c
 			other.Session, other.ID = "victim", c.ID+"0"
 			return other.Host(ctx, "snakepit.state.get", nil)
 		},
 	} {
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: name}, Run: run})
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: name}, Run: run})
 	}
 }
 

@@ -7,13 +7,13 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 )
 
 // carrying is stateful with the tool carried, which gives the state that has come with its call.
-func carrying(cfg *host.Config, l *hosttest.Launcher) {
+func carrying(cfg *host.Config, l *drivertest.Launcher) {
 	stateful(cfg, l)
-	l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "carried"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+	l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "carried"}, Run: func(_ context.Context, c *drivertest.Call) ([]byte, error) {
 		return c.State, nil
 	}})
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -33,11 +33,11 @@ func (l lateWrites) SetState(ctx context.Context, id driver.SessionID, epoch uin
 	}
 }
 
-func withLateWrites(delay time.Duration) func(*host.Config, *hosttest.Launcher) {
-	return func(cfg *host.Config, l *hosttest.Launcher) {
+func withLateWrites(delay time.Duration) func(*host.Config, *drivertest.Launcher) {
+	return func(cfg *host.Config, l *drivertest.Launcher) {
 		carrying(cfg, l)
 		cfg.Registry = lateWrites{registry.NewLocal(0), delay}
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "abandon"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "abandon"}, Run: func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 			go func() { _, _ = c.Host(ctx, "snakepit.state.set", c.Payload) }()
 			<-ctx.Done()
 			return nil, ctx.Err()

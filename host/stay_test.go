@@ -9,7 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/registry"
@@ -18,7 +18,7 @@ import (
 
 // failingSave is an adapter whose save hook fails for the session "bad" until isMended is set.
 func failingSave(isMended *atomic.Bool) *keeping {
-	return &keeping{onHook: func(name string, c *hosttest.Call) error {
+	return &keeping{onHook: func(name string, c *drivertest.Call) error {
 		if name == "save" && c.Session == "bad" && !isMended.Load() {
 			return errdefs.New(errdefs.PythonException, "ValueError: no")
 		}
@@ -102,7 +102,7 @@ func TestRecycledWorkersStayForFailingSaveHooksAndDoNotPileUp(t *testing.T) {
 }
 
 func TestWorkerOfAPoolThatIsScaledDownStaysForAFailingSaveHook(t *testing.T) {
-	k := &keeping{onHook: func(name string, _ *hosttest.Call) error {
+	k := &keeping{onHook: func(name string, _ *drivertest.Call) error {
 		if name == "save" {
 			return errdefs.New(errdefs.PythonException, "ValueError: no")
 		}
@@ -154,10 +154,10 @@ func TestReloadWithMoveWithoutSaveNamesTheSessionsThatLoseTheirBytes(t *testing.
 
 func TestWorkerWithTheOnlyGPUStaysInServiceIfASaveHookFails(t *testing.T) {
 	var adapter remembering
-	inBubble(t, func(c *host.Config, l *hosttest.Launcher) {
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		(&fullMachine{gpus: 1}).change(c, l)
 		adapter.adapter(c, l)
-		l.Hooks["session_save"] = func(context.Context, *hosttest.Call) ([]byte, error) { //nolint:unparam // A hook has this type.
+		l.Hooks["session_save"] = func(context.Context, *drivertest.Call) ([]byte, error) { //nolint:unparam // A hook has this type.
 			return nil, errdefs.New(errdefs.PythonException, "ValueError: no")
 		}
 	}, func(r *rig) {

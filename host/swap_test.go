@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
@@ -31,7 +31,7 @@ type fullMachine struct {
 	starting int
 }
 
-func (m *fullMachine) change(c *host.Config, l *hosttest.Launcher) {
+func (m *fullMachine) change(c *host.Config, l *drivertest.Launcher) {
 	c.Pools[0].Size, c.Pools[0].Settings.GPUs, c.LaunchLimit = m.gpus, 1, m.gpus
 	l.OnLaunch = func(ctx context.Context, spec driver.Spec, n int) error {
 		if spec.Settings.GPUs == 0 {
@@ -60,7 +60,7 @@ func (m *fullMachine) failure(otherwise string) error {
 	return &errdefs.Error{Reason: errdefs.StartFailed, Message: exception, Exception: &errdefs.Exception{Type: exception}}
 }
 
-func (m *fullMachine) take(l *hosttest.Launcher) bool {
+func (m *fullMachine) take(l *drivertest.Launcher) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if len(l.Live())+m.starting >= m.gpus {
@@ -93,12 +93,12 @@ func TestWithoutAFreeGPUTheOldWorkerEndsFirstAndCallsWait(t *testing.T) {
 		"memory":          {1, pool.Recycle{MaxMemory: 1 << 20}, wait},
 	} {
 		t.Run(name, func(t *testing.T) {
-			change := func(c *host.Config, l *hosttest.Launcher) {
+			change := func(c *host.Config, l *drivertest.Launcher) {
 				// A trial that took no time could free a GPU before a replacement beside it has first looked for one.
 				(&fullMachine{gpus: tt.gpus, trial: time.Millisecond}).change(c, l)
 				new(remembering).adapter(c, l)
 				c.Pools[0].Recycle = tt.recycle
-				l.Weigh = func(w *hosttest.Worker) uint64 { return map[bool]uint64{true: 2 << 20}[w == l.Workers()[0]] }
+				l.Weigh = func(w *drivertest.Worker) uint64 { return map[bool]uint64{true: 2 << 20}[w == l.Workers()[0]] }
 			}
 			inBubble(t, change, func(r *rig) {
 				r.ready()
@@ -112,7 +112,7 @@ func TestWithoutAFreeGPUTheOldWorkerEndsFirstAndCallsWait(t *testing.T) {
 				if calls, wrong := stop(); len(wrong) > 0 {
 					r.Errorf("%d of %d calls went wrong: %v", len(wrong), calls, wrong)
 				}
-				if slices.ContainsFunc(before, func(w *hosttest.Worker) bool { return !w.Stopped() }) || r.hasEvent(poolstatus.EventStartFailed) {
+				if slices.ContainsFunc(before, func(w *drivertest.Worker) bool { return !w.Stopped() }) || r.hasEvent(poolstatus.EventStartFailed) {
 					r.Errorf("an old worker serves on, or a start has failed: %+v", r.settled())
 				}
 			})
@@ -122,7 +122,7 @@ func TestWithoutAFreeGPUTheOldWorkerEndsFirstAndCallsWait(t *testing.T) {
 
 func TestSessionGetsItsNewHomeAfterASwapWithoutACall(t *testing.T) {
 	var adapter remembering
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		(&fullMachine{gpus: 1}).change(c, l)
 		adapter.adapter(c, l)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -101,7 +101,7 @@ func TestTimesInTheQueueAndAtTheWorkerAreTold(t *testing.T) {
 }
 
 func TestQueueTimesIncludeCallsThatGaveUpButNoRejectedOnes(t *testing.T) {
-	change := func(c *host.Config, _ *hosttest.Launcher) {
+	change := func(c *host.Config, _ *drivertest.Launcher) {
 		c.Pools[0].Size, c.Pools[0].QueueSize, c.Pools[0].QueueTimeout = 1, 1, 2*time.Second
 	}
 	inBubble(t, change, func(r *rig) {
@@ -163,9 +163,9 @@ func TestWorkerTellsWhatWentWrongOnItLast(t *testing.T) {
 
 func TestRetriedCallIsOneOfThePoolAndOneAtEachWorker(t *testing.T) {
 	var starts []string
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.Pools[0].Retry.Backoff = time.Millisecond // the dead one still has its seat then
-		l.Tools = append(l.Tools, hosttest.Tool{Tool: driver.Tool{Name: "flaky"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "flaky"}, Run: func(_ context.Context, c *drivertest.Call) ([]byte, error) {
 			if starts = append(starts, string(c.Worker.Spec.Worker)); len(starts) == 1 {
 				c.Worker.Crash()
 			}

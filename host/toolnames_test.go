@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -89,7 +89,7 @@ func TestYieldingHostToolComesBackThoughAPoolHasItsName(t *testing.T) {
 
 func TestPoolThatGetsAHostToolsNameLaterKeepsItsCallers(t *testing.T) {
 	var log bytes.Buffer
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		c.Logger = hclog.New(&hclog.LoggerOptions{Output: &log})
 		l.OnLaunch = launchTakes(time.Second)
 	}
@@ -109,7 +109,7 @@ func TestPoolThatGetsAHostToolsNameLaterKeepsItsCallers(t *testing.T) {
 }
 
 func TestHostToolServesANameThatSeveralPoolsHave(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		l.OnLaunch = launchTakes(time.Second)
 		second := c.Pools[0]
 		second.Name = "gpu"
@@ -131,7 +131,7 @@ func TestHostToolServesANameThatSeveralPoolsHave(t *testing.T) {
 }
 
 func TestNodeWithoutTheToolFollowsTheSameRule(t *testing.T) {
-	onlyOnTheSecond := func(id string, c *host.Config, l *hosttest.Launcher) {
+	onlyOnTheSecond := func(id string, c *host.Config, l *drivertest.Launcher) {
 		if id == "n2" {
 			gpuElsewhere(id, c, l)
 		}

@@ -12,20 +12,21 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // gpuElsewhere gives n2 and n3 a pool gpu with a tool render, beside ml.
-func gpuElsewhere(id string, c *host.Config, l *hosttest.Launcher) {
+func gpuElsewhere(id string, c *host.Config, l *drivertest.Launcher) {
 	if id == "n1" {
 		return
 	}
 	c.Pools[0].Name = "gpu"
-	l.Tools = append(l.Tools, hosttest.Tool{
+	l.Tools = append(l.Tools, drivertest.Tool{
 		Tool: driver.Tool{Name: "render", Description: "Renders.", Stream: true},
-		Run:  func(_ context.Context, c *hosttest.Call) ([]byte, error) { return c.Payload, nil },
+		Run:  func(_ context.Context, c *drivertest.Call) ([]byte, error) { return c.Payload, nil },
 	})
 }
 
@@ -111,7 +112,7 @@ func TestPoolOrToolThatNoNodeHasIsNotFound(t *testing.T) {
 }
 
 func TestToolOfSeveralPoolsElsewhereIsAmbiguous(t *testing.T) {
-	change := func(id string, c *host.Config, l *hosttest.Launcher) {
+	change := func(id string, c *host.Config, l *drivertest.Launcher) {
 		if gpuElsewhere(id, c, l); id == "n3" {
 			c.Pools[0].Name = "tpu"
 		}
@@ -128,7 +129,7 @@ func TestToolOfSeveralPoolsElsewhereIsAmbiguous(t *testing.T) {
 }
 
 func TestPoolThatCannotStartHereRunsElsewhere(t *testing.T) {
-	change := func(id string, _ *host.Config, l *hosttest.Launcher) {
+	change := func(id string, _ *host.Config, l *drivertest.Launcher) {
 		if id == "n1" {
 			l.OnLaunch = func(context.Context, driver.Spec, int) error {
 				return errdefs.New(errdefs.StartFailed, "no module named torch")
@@ -152,7 +153,7 @@ type fullRegistry struct{ *hosttest.Node }
 func (fullRegistry) DiskTrouble() error { return errdefs.New(errdefs.DiskFull, "no space left") }
 
 func TestNodeThatOpensNoSessionsOffersThemToEachOtherNode(t *testing.T) {
-	change := func(id string, c *host.Config, _ *hosttest.Launcher) {
+	change := func(id string, c *host.Config, _ *drivertest.Launcher) {
 		if m, _ := c.Registry.(*hosttest.Node); id == "n1" {
 			c.Registry = fullRegistry{m}
 		}
@@ -168,7 +169,7 @@ func TestNodeThatOpensNoSessionsOffersThemToEachOtherNode(t *testing.T) {
 }
 
 func TestLongQueueSpillsToAnotherNode(t *testing.T) {
-	change := func(_ string, c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Spill = 2 }
+	change := func(_ string, c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Spill = 2 }
 	bubbleOf(t, 2, change, func(n *nodes) {
 		r := n.rigs["n1"]
 		var outs []<-chan error
@@ -217,7 +218,7 @@ func TestWithoutSpillCallsWaitOnTheirNode(t *testing.T) {
 }
 
 func TestSpilledCallIsNotHandedBack(t *testing.T) {
-	change := func(_ string, c *host.Config, _ *hosttest.Launcher) { c.Pools[0].Spill = 1 }
+	change := func(_ string, c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Spill = 1 }
 	bubbleOf(t, 2, change, func(n *nodes) {
 		var outs []<-chan error
 		for range 12 {
@@ -292,7 +293,7 @@ func TestManyToolChangesArePublishedOnce(t *testing.T) {
 
 func TestToolsArePublishedOnceThereIsAMajority(t *testing.T) {
 	failures := 3
-	change := func(id string, c *host.Config, _ *hosttest.Launcher) {
+	change := func(id string, c *host.Config, _ *drivertest.Launcher) {
 		if node, ok := c.Registry.(*hosttest.Node); ok && id == "n2" {
 			node.OnPublish = func([]driver.OfferedTool) error {
 				if failures--; failures >= 0 {
@@ -371,7 +372,7 @@ func TestWorkersSeeTheHostToolsOfAllNodes(t *testing.T) {
 }
 
 func TestHostToolOfAnotherNodeEndsWithTheHostThatRunsIt(t *testing.T) {
-	change := func(_ string, c *host.Config, _ *hosttest.Launcher) { c.ShutdownTimeout = time.Second }
+	change := func(_ string, c *host.Config, _ *drivertest.Launcher) { c.ShutdownTimeout = time.Second }
 	bubbleOf(t, 2, change, func(n *nodes) {
 		n.offer("n2", "slow", func(ctx context.Context, _ []byte) ([]byte, error) {
 			<-ctx.Done()

@@ -8,13 +8,13 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // withTimeout gives every fake tool a timeout of its own.
-func withTimeout(d time.Duration) func(*host.Config, *hosttest.Launcher) {
-	return func(c *host.Config, l *hosttest.Launcher) {
+func withTimeout(d time.Duration) func(*host.Config, *drivertest.Launcher) {
+	return func(c *host.Config, l *drivertest.Launcher) {
 		one(c, l)
 		for i := range l.Tools {
 			l.Tools[i].Timeout = d
@@ -55,7 +55,7 @@ func TestCallersDeadlineCountsWhenItIsSooner(t *testing.T) {
 }
 
 func TestToolsTimeoutBeginsWithItsSlot(t *testing.T) {
-	change := func(c *host.Config, l *hosttest.Launcher) {
+	change := func(c *host.Config, l *drivertest.Launcher) {
 		withTimeout(1500*time.Millisecond)(c, l)
 		prefetching(1, 1)(c, l)
 	}

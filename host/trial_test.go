@@ -9,21 +9,21 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // launchOnTrial launches a worker outside any pool. It runs migrate after each load of a checkpoint.
-func (m *memoryRig) launchOnTrial(trial driver.ToolServer, migrate func(context.Context, *hosttest.Call) error) driver.Worker {
+func (m *memoryRig) launchOnTrial(trial driver.ToolServer, migrate func(context.Context, *drivertest.Call) error) driver.Worker {
 	m.Helper()
-	load := func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	load := func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		if _, err := m.adapter.load(ctx, c); err != nil {
 			return nil, err
 		}
 		return nil, migrate(ctx, c)
 	}
-	l := &hosttest.Launcher{Tools: []hosttest.Tool{{Tool: driver.Tool{Name: checkpoint.LoadTool}, Run: load}}}
+	l := &drivertest.Launcher{Tools: []drivertest.Tool{{Tool: driver.Tool{Name: checkpoint.LoadTool}, Run: load}}}
 	w, err := keepingLauncher{Launcher: l, adapter: &m.adapter}.Launch(m.Context(), driver.Spec{Worker: "trial", Pool: "ml"}, trial)
 	if err != nil {
 		m.Fatal(err)
@@ -31,7 +31,7 @@ func (m *memoryRig) launchOnTrial(trial driver.ToolServer, migrate func(context.
 	return w
 }
 
-func noMigration(context.Context, *hosttest.Call) error { return nil }
+func noMigration(context.Context, *drivertest.Call) error { return nil }
 
 func TestTrialLoadsTheFiveNewestCheckpointsAndOthersWhileItHasTime(t *testing.T) {
 	inMemoryBubble(t, checkpoint.Settings{Sync: true}, func(r *memoryRig) {
@@ -79,7 +79,7 @@ func TestTrialLoadsACheckpointAndChangesNothing(t *testing.T) {
 		trial := r.CheckpointTrial(r.Context(), "ml")
 		var loaded string
 		var state map[string]any
-		w := r.launchOnTrial(trial, func(ctx context.Context, c *hosttest.Call) error {
+		w := r.launchOnTrial(trial, func(ctx context.Context, c *drivertest.Call) error {
 			r.adapter.of(c, func(s *kept) { loaded = s.memory.Text })
 			change, _ := msgpack.Marshal(map[string]any{"changes": []any{map[string]any{"key": "k", "value": []byte("v")}}})
 			if _, err := c.Host(ctx, driver.StateSet, change); err != nil {

@@ -7,14 +7,15 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // blindly starts n1 as a node that knows nothing yet. It owns a session from before.
-func blindly(t *testing.T) func(id string, c *host.Config, l *hosttest.Launcher) {
+func blindly(t *testing.T) func(id string, c *host.Config, l *drivertest.Launcher) {
 	t.Helper()
-	return func(id string, c *host.Config, _ *hosttest.Launcher) {
+	return func(id string, c *host.Config, _ *drivertest.Launcher) {
 		m, ok := c.Registry.(*hosttest.Node)
 		if id != "n1" || !ok {
 			return

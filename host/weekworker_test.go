@@ -15,7 +15,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -23,7 +23,7 @@ import (
 // storingLauncher launches workers that write their sessions' memory to a real store, as proto/MEMORY.md says.
 // Their tool remember adds its payload to the memory, and note replaces the memory by it. Both return the memory.
 type storingLauncher struct {
-	*hosttest.Launcher
+	*drivertest.Launcher
 
 	store pipeListener
 
@@ -43,12 +43,12 @@ func newStoringLauncher() *storingLauncher {
 		store: pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})},
 		dicts: map[keptAt]storedDict{}, opened: map[keptAt]bool{},
 	}
-	l.Launcher = &hosttest.Launcher{
+	l.Launcher = &drivertest.Launcher{
 		Tools: append(tools(),
-			hosttest.Tool{Tool: driver.Tool{Name: "remember"}, Run: l.remember},
-			hosttest.Tool{Tool: driver.Tool{Name: "note"}, Run: l.remember},
-			hosttest.Tool{Tool: driver.Tool{Name: checkpoint.LoadTool}, Run: l.load}),
-		Hooks: map[string]func(context.Context, *hosttest.Call) ([]byte, error){
+			drivertest.Tool{Tool: driver.Tool{Name: "remember"}, Run: l.remember},
+			drivertest.Tool{Tool: driver.Tool{Name: "note"}, Run: l.remember},
+			drivertest.Tool{Tool: driver.Tool{Name: checkpoint.LoadTool}, Run: l.load}),
+		Hooks: map[string]func(context.Context, *drivertest.Call) ([]byte, error){
 			"session_open": l.hook(true), "session_restore": l.hook(true), "session_close": l.hook(false),
 		},
 	}
@@ -57,7 +57,7 @@ func newStoringLauncher() *storingLauncher {
 
 func (l *storingLauncher) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
 	w, err := l.Launcher.Launch(ctx, spec, serve)
-	if fake, ok := w.(*hosttest.Worker); ok {
+	if fake, ok := w.(*drivertest.Worker); ok {
 		return storingWorker{fake, l}, nil
 	}
 	return w, err
@@ -84,8 +84,8 @@ func (l *storingLauncher) dict(at keptAt) (d storedDict) {
 	return d
 }
 
-func (l *storingLauncher) hook(opens bool) func(context.Context, *hosttest.Call) ([]byte, error) {
-	return func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+func (l *storingLauncher) hook(opens bool) func(context.Context, *drivertest.Call) ([]byte, error) {
+	return func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		at := keptAt{c.Worker.Spec.Worker, c.Session}
 		l.change(func() {
 			if opens {
@@ -98,7 +98,7 @@ func (l *storingLauncher) hook(opens bool) func(context.Context, *hosttest.Call)
 	}
 }
 
-func (l *storingLauncher) remember(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+func (l *storingLauncher) remember(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 	at := keptAt{c.Worker.Spec.Worker, c.Session}
 	if l.dict(at).stay == 0 {
 		if _, err := l.load(ctx, c); err != nil {
@@ -114,7 +114,7 @@ func (l *storingLauncher) remember(ctx context.Context, c *hosttest.Call) ([]byt
 	return []byte(d.text), nil
 }
 
-func (l *storingLauncher) load(ctx context.Context, c *hosttest.Call) (_ []byte, err error) {
+func (l *storingLauncher) load(ctx context.Context, c *drivertest.Call) (_ []byte, err error) {
 	at := keptAt{c.Worker.Spec.Worker, c.Session}
 	d := l.dict(at)
 	var offered memoryMessage
@@ -157,7 +157,7 @@ func (l *storingLauncher) serveMemory(w driver.WorkerID, inv driver.Invocation) 
 }
 
 type storingWorker struct {
-	*hosttest.Worker
+	*drivertest.Worker
 
 	launcher *storingLauncher
 }

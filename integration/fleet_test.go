@@ -22,7 +22,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
@@ -117,8 +116,25 @@ func (f *fleet) on(m *fleetMachine, args ...string) outcome {
 	return f.run(f.t, append(args, "--data-dir", filepath.Join(f.dir, m.name))...)
 }
 
-func (f *fleet) status(m *fleetMachine) backend.ClusterStatus {
-	return decode[backend.ClusterStatus](f.t, f.on(m, "cluster", "status", "-o", "json").stdout)
+type fleetStatus struct {
+	Nodes []struct {
+		Name, Status, Drain string
+		Voter, Leader       bool
+		Sessions, Copies    int
+	}
+	Survives struct {
+		Nodes int
+		Zone  bool
+	}
+	Memory struct {
+		Sessions, Unsaved int
+		Wanted            int `json:"wanted_copies"`
+		Fewest            int `json:"fewest_copies"`
+	}
+}
+
+func (f *fleet) status(m *fleetMachine) fleetStatus {
+	return decode[fleetStatus](f.t, f.on(m, "cluster", "status", "-o", "json").stdout)
 }
 
 // await has the patience that the repair of gigabytes needs.

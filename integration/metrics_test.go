@@ -18,7 +18,6 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host/telemetry"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -179,15 +178,18 @@ func TestPrometheusSeesAKnownLoadAndAlertsOnFaults(t *testing.T) {
 	for range 4 {
 		waiting.Go(func() { _ = sp.Call(ctx, "wait", nil, nil) })
 	}
-	for _, g := range telemetry.Catalogue() {
-		for _, m := range g.Metrics {
-			if isOfJobs(m.Name) {
-				continue
-			}
-			condition := afterKnownLoad[strings.TrimPrefix(m.Name, "snakepit_")]
-			if prom.await(t, m.Name+condition); condition == "" {
-				t.Errorf("%s has no condition", m.Name)
-			}
+	reference, err := os.ReadFile("../docs/reference/metrics.md")
+	rows := regexp.MustCompile("(?m)^\\| `snakepit_(\\w+)` \\| (?:counter|gauge|histogram) ").FindAllStringSubmatch(string(reference), -1)
+	if len(rows) == 0 {
+		t.Fatalf("the reference lists no metrics: %v", err)
+	}
+	for _, row := range rows {
+		name, condition := "snakepit_"+row[1], afterKnownLoad[row[1]]
+		if isOfJobs(name) {
+			continue
+		}
+		if prom.await(t, name+condition); condition == "" {
+			t.Errorf("%s has no condition", name)
 		}
 	}
 	prom.await(t, `snakepit_adapter_tokens_total{model="small"} == 23 and on () snakepit_adapter_models == 9`)

@@ -5,12 +5,12 @@ package plugin_test
 import (
 	"testing"
 
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 func TestLauncherKeepsTheContract(t *testing.T) {
-	hosttest.TestLauncher(t, func(t *testing.T) hosttest.Contract {
+	drivertest.TestLauncher(t, func(t *testing.T) drivertest.Contract {
 		t.Helper()
 		c := contractOf(t)
 		c.Spec.Settings.Fork = true
@@ -20,12 +20,12 @@ func TestLauncherKeepsTheContract(t *testing.T) {
 
 func TestLauncherOfExecutedWorkersKeepsTheContract(t *testing.T) {
 	slow.Test(t)
-	hosttest.TestLauncher(t, contractOf)
+	drivertest.TestLauncher(t, contractOf)
 }
 
-func contractOf(t *testing.T) hosttest.Contract {
+func contractOf(t *testing.T) drivertest.Contract {
 	t.Helper()
-	s := specFor(t, "../host/hosttest/testdata", "contract.py")
+	s := specFor(t, "../host/drivertest/testdata", "contract.py")
 	s.Settings.Fork = false
-	return hosttest.Contract{Launcher: launcher(t), Spec: s}
+	return drivertest.Contract{Launcher: launcher(t), Spec: s}
 }

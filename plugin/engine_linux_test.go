@@ -14,7 +14,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -31,12 +30,12 @@ type engine struct {
 	news   chan struct{} // closed and renewed with each event
 }
 
-func newEngine(t *testing.T, change func(*pool.Config)) *engine {
+func newEngine(t *testing.T, change func(*host.PoolConfig)) *engine {
 	t.Helper()
 	e := &engine{T: t, news: make(chan struct{})}
-	conf := pool.Config{Name: "ml", Command: spec(t, dangerous).Command, Size: 1, QueueTimeout: patience, StartTimeout: patience}
+	conf := host.PoolConfig{Name: "ml", Command: spec(t, dangerous).Command, Size: 1, QueueTimeout: patience, StartTimeout: patience}
 	change(&conf)
-	h, err := host.New(host.Config{Launcher: launcher(t), Pools: []pool.Config{conf}, Events: e.note, CallTimeout: patience})
+	h, err := host.New(host.Config{Launcher: launcher(t), Pools: []host.PoolConfig{conf}, Events: e.note, CallTimeout: patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,13 +164,13 @@ def break_device():
 `
 
 // nimble finds hung workers quickly.
-func nimble(p *pool.Config) {
-	p.Heartbeat = pool.Heartbeat{Interval: 200 * time.Millisecond, Timeout: 500 * time.Millisecond}
+func nimble(p *host.PoolConfig) {
+	p.Heartbeat.Interval, p.Heartbeat.Timeout = 200*time.Millisecond, 500*time.Millisecond
 }
 
 func TestSegfaultTaintsItsSeat(t *testing.T) {
 	t.Parallel()
-	e := newEngine(t, func(p *pool.Config) { p.Barrier.Taint = 2 * time.Second })
+	e := newEngine(t, func(p *host.PoolConfig) { p.Barrier.Taint = 2 * time.Second })
 	_, err := e.call(t.Context(), driver.Request{Tool: "segfault"}, nil)
 	if errdefs.ReasonOf(err) != errdefs.WorkerCrashed || !errdefs.MayHaveRun(err) {
 		t.Fatalf("a segfault gave %v", err)
@@ -184,7 +183,7 @@ func TestSegfaultTaintsItsSeat(t *testing.T) {
 
 func TestIdempotentCallSurvivesTheSegfaultOfItsWorker(t *testing.T) {
 	t.Parallel()
-	e := newEngine(t, func(p *pool.Config) { p.Size = 2 })
+	e := newEngine(t, func(p *host.PoolConfig) { p.Size = 2 })
 	mark := filepath.Join(t.TempDir(), "mark")
 	if _, err := e.call(t.Context(), driver.Request{Tool: "segfault_once", Idempotent: true}, map[string]any{"path": mark}); err != nil {
 		t.Errorf("the second worker should have answered: %v", err)
@@ -196,7 +195,7 @@ func TestIdempotentCallSurvivesTheSegfaultOfItsWorker(t *testing.T) {
 
 func TestExceptionThatTheBarrierNamesReplacesItsWorker(t *testing.T) {
 	t.Parallel()
-	e := newEngine(t, func(p *pool.Config) { p.Barrier.ErrorTypes = []string{"RuntimeError: CUDA error"} })
+	e := newEngine(t, func(p *host.PoolConfig) { p.Barrier.ErrorTypes = []string{"RuntimeError: CUDA error"} })
 	w, err := e.call(t.Context(), driver.Request{Tool: "break_device"}, nil)
 	if errdefs.ReasonOf(err) != errdefs.PythonException {
 		t.Fatal(err)
@@ -240,7 +239,7 @@ func TestIdleWorkerThatNoLongerReadsIsReplaced(t *testing.T) {
 func TestOverrunSaysWhichLayerFoundIt(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	e := newEngine(t, func(*pool.Config) {})
+	e := newEngine(t, func(*host.PoolConfig) {})
 	for tool, want := range map[string]string{"spin": "deadline", "hold": "deadline passed"} { // on a busy machine the host may find spin's first
 		e.must("echo", nil)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
@@ -374,7 +373,7 @@ class Crowd(Adapter):
 // crowded is an engine with one worker of the crowd, and a short grace.
 func crowded(t *testing.T) *engine {
 	t.Helper()
-	return newEngine(t, func(p *pool.Config) {
+	return newEngine(t, func(p *host.PoolConfig) {
 		p.Command, p.CancelGrace = spec(t, crowd).Command, 100*time.Millisecond
 	})
 }

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/plugin"
 	"github.com/snakepit-go/snakepit/plugin/ledger"
 )
 
 func TestLauncherKeepsTheReattachersContract(t *testing.T) {
-	hosttest.TestReattacher(t, func(t *testing.T) hosttest.Handover {
+	drivertest.TestReattacher(t, func(t *testing.T) drivertest.Handover {
 		t.Helper()
 		dir, err := os.MkdirTemp("/tmp", "sp") //nolint:usetesting // t.TempDir is too long for a socket
 		if err != nil {
@@ -28,7 +28,7 @@ func TestLauncherKeepsTheReattachersContract(t *testing.T) {
 		s := &succession{cfg: plugin.Config{Dir: dir, Instance: plugin.NewInstance(), OrphanGrace: time.Minute}, path: filepath.Join(t.TempDir(), "ledger.db")}
 		first := s.open(t)
 		t.Cleanup(func() { s.end(t) })
-		return hosttest.Handover{Launcher: first, Spec: specFor(t, "../host/hosttest/testdata", "contract.py"), Next: func(t *testing.T) driver.Launcher {
+		return drivertest.Handover{Launcher: first, Spec: specFor(t, "../host/drivertest/testdata", "contract.py"), Next: func(t *testing.T) driver.Launcher {
 			t.Helper()
 			if err := s.now.Leave(time.Minute); err != nil {
 				t.Error(err)

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/crashes"
 	"github.com/snakepit-go/snakepit/host/httpapi"
 	"github.com/snakepit-go/snakepit/host/internal/carry"
@@ -22,11 +23,14 @@ func (h *Host) URL() string { return h.web.URL() }
 // PageURL is embed.Host.PageURL, which has its description.
 func (h *Host) PageURL() string { return h.web.PageURL() }
 
-func (s *settings) webConfig() web.Config {
-	cfg := web.Config{Address: s.loaded.HTTPAddress(), OwnAuthority: s.host.HTTPTLSAuto, Plain: s.host.HTTPPlain, Hosts: s.host.HTTPHosts}
-	cfg.Cert, cfg.Key, cfg.ClientCA = s.loaded.HTTPFiles()
+func webConfig(c *config.Config) web.Config {
+	cfg := web.Config{Address: c.HTTPAddress(), OwnAuthority: c.HTTPTLSAuto, Plain: c.HTTPPlain, Hosts: c.HTTPHosts}
+	cfg.Cert, cfg.Key, cfg.ClientCA = c.HTTPFiles()
 	return cfg
 }
+
+// CheckHTTPKnobs fails for knobs of http_listen with which a host starts on no machine. It reads no file.
+func CheckHTTPKnobs(c *config.Config) error { return webConfig(c).CheckKnobs() }
 
 func (h *Host) openHTTP(ctx context.Context) (err error) {
 	if h.set.host.HTTPListen == "" {
@@ -35,7 +39,7 @@ func (h *Host) openHTTP(ctx context.Context) (err error) {
 	if err := h.openPort(); err != nil {
 		return err
 	}
-	cfg := h.set.webConfig()
+	cfg := webConfig(h.set.loaded)
 	cfg.Dir, cfg.Tokens, cfg.MaxConnections = h.dirs.Data(), h.dirs.InData(access.Folder), h.httpConnections()
 	cfg.Edge, cfg.AwaitsSeed = h.edgeConfig(), h.set.host.ClusterListen != ""
 	h.web, err = web.Listen(ctx, cfg, h.logger.Named("http"))

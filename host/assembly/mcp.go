@@ -4,6 +4,7 @@ package assembly
 
 import (
 	"context"
+	"io"
 	"slices"
 
 	"github.com/snakepit-go/snakepit"
@@ -53,3 +54,18 @@ func (m mcpHost) Relays() []string { return m.Engine.Relays() }
 
 // checkMCP accepts every configuration, because this program has MCP.
 func (*settings) checkMCP() error { return nil }
+
+// These describe what [ServeMCP] serves.
+type (
+	// MCPConfig says what is offered.
+	MCPConfig = mcpserver.Config
+	// MCPHost has the tools. It may be the client of another process.
+	MCPHost = mcpserver.Host
+	// MCPStart is the start of an MCPHost that doesn't exist yet.
+	MCPStart = mcpserver.Start
+)
+
+// ServeMCP serves one MCP client on two streams, until its input or ctx ends.
+func ServeMCP(ctx context.Context, cfg MCPConfig, in io.Reader, out io.Writer) error {
+	return mcpserver.ServeStdio(ctx, cfg, in, out)
+}

@@ -71,7 +71,7 @@ func newSettings(cfg Config, src config.Sources, over config.Overrides, d deploy
 		}
 	}
 	if s.host.HTTPListen != "" { // The check is here so that an upgrade fails before the old host lets go.
-		return s, s.webConfig().Check()
+		return s, webConfig(s.loaded).Check()
 	}
 	return s, nil
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
@@ -37,13 +38,13 @@ type testHost struct {
 	stop     func() // ends the API and the host, and waits
 }
 
-func start(t *testing.T, tools ...hosttest.Tool) *testHost {
+func start(t *testing.T, tools ...drivertest.Tool) *testHost {
 	t.Helper()
 	return startWith(t, rpc.Config{Version: "1.2.3"}, tools...)
 }
 
 // startWith is start with a server of its own making.
-func startWith(t *testing.T, cfg rpc.Config, tools ...hosttest.Tool) *testHost {
+func startWith(t *testing.T, cfg rpc.Config, tools ...drivertest.Tool) *testHost {
 	t.Helper()
 	t.Cleanup(func() { goleak.VerifyNone(t) })
 	dir, err := os.MkdirTemp("/tmp", "sp") //nolint:usetesting // t.TempDir may be too long for a socket
@@ -55,10 +56,10 @@ func startWith(t *testing.T, cfg rpc.Config, tools ...hosttest.Tool) *testHost {
 }
 
 // startAt is startWith at the socket of a host that has ended.
-func startAt(t *testing.T, socket string, cfg rpc.Config, tools ...hosttest.Tool) *testHost {
+func startAt(t *testing.T, socket string, cfg rpc.Config, tools ...drivertest.Tool) *testHost {
 	t.Helper()
 	engine, err := host.New(host.Config{
-		Node: "n1", Launcher: &hosttest.Launcher{Tools: tools, Slots: 8}, ShutdownTimeout: -1,
+		Node: "n1", Launcher: &drivertest.Launcher{Tools: tools, Slots: 8}, ShutdownTimeout: -1,
 		Pools: []pool.Config{{Name: "main", Size: 2, Command: driver.Command{Path: "fake"}}},
 	})
 	if err != nil {
@@ -95,17 +96,17 @@ func (r *testHost) dial(t *testing.T) *client.Client {
 	return c
 }
 
-func tool(name string, run func(ctx context.Context, call *hosttest.Call) ([]byte, error)) hosttest.Tool {
-	return hosttest.Tool{Tool: driver.Tool{Name: name}, Run: run}
+func tool(name string, run func(ctx context.Context, call *drivertest.Call) ([]byte, error)) drivertest.Tool {
+	return drivertest.Tool{Tool: driver.Tool{Name: name}, Run: run}
 }
 
-func echo() hosttest.Tool {
-	return tool("echo", func(_ context.Context, call *hosttest.Call) ([]byte, error) { return call.Payload, nil })
+func echo() drivertest.Tool {
+	return tool("echo", func(_ context.Context, call *drivertest.Call) ([]byte, error) { return call.Payload, nil })
 }
 
 // stuck runs until it's cancelled.
-func stuck(started, ended chan<- struct{}) hosttest.Tool {
-	return tool("stuck", func(ctx context.Context, _ *hosttest.Call) ([]byte, error) {
+func stuck(started, ended chan<- struct{}) drivertest.Tool {
+	return tool("stuck", func(ctx context.Context, _ *drivertest.Call) ([]byte, error) {
 		started <- struct{}{}
 		<-ctx.Done()
 		ended <- struct{}{}
@@ -120,7 +121,7 @@ func pack(v any) []byte {
 
 func TestCallTravelsWithAllThatItSays(t *testing.T) {
 	var seen atomic.Pointer[driver.Invocation]
-	r := start(t, tool("echo", func(_ context.Context, call *hosttest.Call) ([]byte, error) {
+	r := start(t, tool("echo", func(_ context.Context, call *drivertest.Call) ([]byte, error) {
 		seen.Store(&call.Invocation)
 		return call.Payload, nil
 	}))
@@ -168,7 +169,7 @@ func TestClientsShareTheSlotsFairly(t *testing.T) {
 	var mu sync.Mutex
 	var order []string
 	next, running := make(chan struct{}), make(chan struct{}, 64)
-	r := start(t, tool("gated", func(ctx context.Context, call *hosttest.Call) ([]byte, error) {
+	r := start(t, tool("gated", func(ctx context.Context, call *drivertest.Call) ([]byte, error) {
 		mu.Lock()
 		order = append(order, call.Metadata["who"])
 		mu.Unlock()
@@ -228,7 +229,7 @@ func TestErrorKeepsEverythingAcrossTheSocket(t *testing.T) {
 		Reason: errdefs.PythonException, Message: "boom", Path: "$.x", Hint: "don't", MayHaveRun: true,
 		Exception: &errdefs.Exception{Type: "mod.Boom", Bases: []string{"ValueError"}, Message: "boom", Traceback: "tb", Notes: []string{"n"}},
 	}
-	r := start(t, tool("fail", func(context.Context, *hosttest.Call) ([]byte, error) { return nil, want }))
+	r := start(t, tool("fail", func(context.Context, *drivertest.Call) ([]byte, error) { return nil, want }))
 	c := r.dial(t)
 	for _, err := range []error{
 		c.Call(t.Context(), "fail", nil, nil),
@@ -329,7 +330,7 @@ func TestHostThatIsNotThereIsUnreachableAndRanNothing(t *testing.T) {
 }
 
 func TestStreamGivesChunksInOrderAndProgress(t *testing.T) {
-	c := start(t, tool("count", func(ctx context.Context, call *hosttest.Call) ([]byte, error) {
+	c := start(t, tool("count", func(ctx context.Context, call *drivertest.Call) ([]byte, error) {
 		for i := range 100 {
 			if err := errors.Join(call.Report(ctx, driver.Progress{Done: float64(i), Total: 100, Message: "at"}), call.Emit(ctx, pack(i))); err != nil {
 				return nil, err
@@ -365,7 +366,7 @@ func TestStreamGivesChunksInOrderAndProgress(t *testing.T) {
 
 func TestLeavingTheLoopCancelsTheTool(t *testing.T) {
 	ended := make(chan struct{})
-	c := start(t, tool("endless", func(ctx context.Context, call *hosttest.Call) ([]byte, error) {
+	c := start(t, tool("endless", func(ctx context.Context, call *drivertest.Call) ([]byte, error) {
 		defer close(ended)
 		for {
 			if err := call.Emit(ctx, pack(1)); err != nil {
@@ -382,7 +383,7 @@ func TestLeavingTheLoopCancelsTheTool(t *testing.T) {
 func TestSlowReaderHoldsTheToolBack(t *testing.T) {
 	const size = 64 << 10
 	var emitted atomic.Int64
-	c := start(t, tool("flood", func(ctx context.Context, call *hosttest.Call) ([]byte, error) {
+	c := start(t, tool("flood", func(ctx context.Context, call *drivertest.Call) ([]byte, error) {
 		chunk := pack(make([]byte, size))
 		for range 10_000 {
 			if err := call.Emit(ctx, chunk); err != nil {
@@ -412,10 +413,10 @@ func TestSlowReaderHoldsTheToolBack(t *testing.T) {
 	}
 }
 
-func sum() hosttest.Tool {
-	return hosttest.Tool{
+func sum() drivertest.Tool {
+	return drivertest.Tool{
 		Tool: driver.Tool{Name: "sum", InputStream: "numbers"},
-		Run: func(ctx context.Context, call *hosttest.Call) ([]byte, error) {
+		Run: func(ctx context.Context, call *drivertest.Call) ([]byte, error) {
 			total := 0
 			for {
 				b, err := call.Next(ctx)
@@ -466,7 +467,7 @@ func TestErrorOfTheInputEndsTheCall(t *testing.T) {
 
 func TestInputEndsWhenTheToolDoes(t *testing.T) {
 	hasty := sum()
-	hasty.Run = func(ctx context.Context, call *hosttest.Call) ([]byte, error) { return call.Next(ctx) }
+	hasty.Run = func(ctx context.Context, call *drivertest.Call) ([]byte, error) { return call.Next(ctx) }
 	c := start(t, hasty).dial(t)
 	got, err := snakepit.Call[int](t.Context(), c, "sum", nil, snakepit.Input(func(yield func(int, error) bool) {
 		for yield(7, nil) {
@@ -520,8 +521,8 @@ func TestAddressesOfAllKindsAreDialled(t *testing.T) {
 }
 
 // ask is a Python tool that calls a host tool.
-func ask() hosttest.Tool {
-	return tool("ask", func(ctx context.Context, call *hosttest.Call) ([]byte, error) {
+func ask() drivertest.Tool {
+	return tool("ask", func(ctx context.Context, call *drivertest.Call) ([]byte, error) {
 		return call.Host(ctx, "price", call.Payload)
 	})
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -38,7 +38,7 @@ func several(t *testing.T, n int, owner *atomic.Pointer[string]) []*node {
 				return ""
 			}
 			return *owner.Load()
-		}}, tool("count", func(_ context.Context, call *hosttest.Call) ([]byte, error) {
+		}}, tool("count", func(_ context.Context, call *drivertest.Call) ([]byte, error) {
 			one.calls.Add(1)
 			return call.Payload, nil
 		}))
@@ -131,7 +131,7 @@ func TestDialNeedsOneNodeThatAnswers(t *testing.T) {
 func TestWhatMayHaveRunIsAskedOfAnotherNodeOnlyIfItMayRunTwice(t *testing.T) {
 	for _, idempotent := range []bool{false, true} {
 		nodes, begun := several(t, 1, nil), make(chan struct{}, 1)
-		breaking := start(t, tool("count", func(ctx context.Context, _ *hosttest.Call) ([]byte, error) {
+		breaking := start(t, tool("count", func(ctx context.Context, _ *drivertest.Call) ([]byte, error) {
 			begun <- struct{}{}
 			<-ctx.Done()
 			return nil, context.Cause(ctx)

@@ -20,7 +20,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/internal/slow"
@@ -42,7 +42,7 @@ func newLocalClient(t *testing.T, cfg rpc.Config) *localClient {
 	t.Helper()
 	c := &localClient{t: t, began: make(chan struct{}, 1), stopped: make(chan struct{}, 1), gate: make(chan struct{})}
 	engine, err := host.New(host.Config{
-		Launcher: &hosttest.Launcher{Tools: []hosttest.Tool{{Tool: driver.Tool{Name: "echo"}, Run: c.echo}}},
+		Launcher: &drivertest.Launcher{Tools: []drivertest.Tool{{Tool: driver.Tool{Name: "echo"}, Run: c.echo}}},
 		Pools:    []pool.Config{{Size: 2, QueueSize: 20_000, Command: driver.Command{Path: "fake"}}},
 	})
 	if err != nil {
@@ -79,7 +79,7 @@ func (c *localClient) dial(t *testing.T) {
 	c.Client = dialed
 }
 
-func (c *localClient) echo(ctx context.Context, call *hosttest.Call) ([]byte, error) {
+func (c *localClient) echo(ctx context.Context, call *drivertest.Call) ([]byte, error) {
 	if string(call.Payload) == "wait" {
 		c.began <- struct{}{}
 		select {

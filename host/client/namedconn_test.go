@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host/client"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -16,7 +16,7 @@ func TestClientOfOneNodeOutlivesIt(t *testing.T) {
 	other := others[0]
 	calls := 0
 	named := startWith(t, rpc.Config{Version: "named", OtherNodes: func() []string { return []string{"unix:" + other.socket} }},
-		tool("count", func(_ context.Context, call *hosttest.Call) ([]byte, error) { calls++; return call.Payload, nil }))
+		tool("count", func(_ context.Context, call *drivertest.Call) ([]byte, error) { calls++; return call.Payload, nil }))
 	proxy := listen(t)
 	var relaying sync.WaitGroup
 	relaying.Go(func() { relay(proxy, named.socket, nil, &relaying) })

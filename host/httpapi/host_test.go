@@ -15,7 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/httpapi"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
@@ -40,7 +40,7 @@ type fakeHost struct {
 func newHost(t *testing.T, pools ...string) *fakeHost {
 	t.Helper()
 	h := &fakeHost{started: make(chan driver.Invocation, 16), release: make(chan struct{}), stopped: make(chan error, 16)}
-	cfg := host.Config{Launcher: &hosttest.Launcher{Tools: h.tools(), Slots: 16}}
+	cfg := host.Config{Launcher: &drivertest.Launcher{Tools: h.tools(), Slots: 16}}
 	for _, name := range pools {
 		cfg.Pools = append(cfg.Pools, pool.Config{Name: name, Size: 1, Command: driver.Command{Path: "fake"}})
 	}
@@ -67,23 +67,23 @@ func runUntilTheEnd(t *testing.T, run func(context.Context) error) {
 	})
 }
 
-func (h *fakeHost) tools() []hosttest.Tool {
-	return append(hosttest.ContractTools(),
-		hosttest.Tool{Tool: driver.Tool{Name: "next"}, Run: func(context.Context, *hosttest.Call) ([]byte, error) {
+func (h *fakeHost) tools() []drivertest.Tool {
+	return append(drivertest.ContractTools(),
+		drivertest.Tool{Tool: driver.Tool{Name: "next"}, Run: func(context.Context, *drivertest.Call) ([]byte, error) {
 			return values.Encode(h.runs.Add(1))
 		}},
-		hosttest.Tool{Tool: driver.Tool{Name: "record"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+		drivertest.Tool{Tool: driver.Tool{Name: "record"}, Run: func(_ context.Context, c *drivertest.Call) ([]byte, error) {
 			h.started <- c.Invocation
 			return values.Encode(c.Worker.Spec.Pool)
 		}},
-		hosttest.Tool{Tool: driver.Tool{Name: "hold"}, Run: h.hold},
-		hosttest.Tool{Tool: driver.Tool{Name: "raise", Stream: true}, Run: raise},
-		hosttest.Tool{Tool: driver.Tool{Name: "grow", Description: "Grows.\n\nA tree.", InputSchema: treeSchema}},
-		hosttest.Tool{Tool: driver.Tool{Name: "draw", OutputSchema: `{"type": "string", "contentEncoding": "base64"}`}},
+		drivertest.Tool{Tool: driver.Tool{Name: "hold"}, Run: h.hold},
+		drivertest.Tool{Tool: driver.Tool{Name: "raise", Stream: true}, Run: raise},
+		drivertest.Tool{Tool: driver.Tool{Name: "grow", Description: "Grows.\n\nA tree.", InputSchema: treeSchema}},
+		drivertest.Tool{Tool: driver.Tool{Name: "draw", OutputSchema: `{"type": "string", "contentEncoding": "base64"}`}},
 	)
 }
 
-func (h *fakeHost) hold(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+func (h *fakeHost) hold(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 	h.started <- c.Invocation
 	select {
 	case <-h.release:
@@ -95,7 +95,7 @@ func (h *fakeHost) hold(ctx context.Context, c *hosttest.Call) ([]byte, error) {
 }
 
 // raise gives progress and a chunk, and then fails as Python does.
-func raise(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+func raise(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 	chunk, _ := values.Encode("a\n\nevent: done")
 	_ = c.Report(ctx, driver.Progress{Done: 1, Total: 2, Message: "half"})
 	_ = c.Emit(ctx, chunk)

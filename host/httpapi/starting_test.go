@@ -9,7 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/httpapi"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
@@ -19,7 +19,7 @@ func TestListNamesAStartingPoolAndWaitsOnlyIfItWouldBeEmpty(t *testing.T) {
 	t.Parallel()
 	loaded, load := context.WithCancel(t.Context())
 	defer load()
-	launcher := &hosttest.Launcher{Tools: hosttest.ContractTools(), OnLaunch: func(_ context.Context, spec driver.Spec, _ int) error {
+	launcher := &drivertest.Launcher{Tools: drivertest.ContractTools(), OnLaunch: func(_ context.Context, spec driver.Spec, _ int) error {
 		if spec.Pool == "slow" {
 			<-loaded.Done()
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/inprocess"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -37,10 +37,10 @@ func newCaller(t *testing.T) caller {
 func newLoggingCaller(t *testing.T, log hclog.Logger) caller {
 	t.Helper()
 	started := make(chan driver.Invocation, 100)
-	report := hosttest.Tool{Tool: driver.Tool{Name: "report"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	report := drivertest.Tool{Tool: driver.Tool{Name: "report"}, Run: func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		return []byte{7}, c.Report(ctx, driver.Progress{Done: 1, Total: 2, Message: "half"})
 	}}
-	launcher := &hosttest.Launcher{Tools: append(hosttest.ContractTools(), report), Slots: 4, OnStart: func(_ *hosttest.Worker, inv driver.Invocation) error {
+	launcher := &drivertest.Launcher{Tools: append(drivertest.ContractTools(), report), Slots: 4, OnStart: func(_ *drivertest.Worker, inv driver.Invocation) error {
 		started <- inv
 		return nil
 	}}

@@ -16,7 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/inprocess"
 	"github.com/snakepit-go/snakepit/host/page"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -104,7 +104,7 @@ func points(t *testing.T, p *page.Page) (all []point) {
 func TestChartsHaveRatesASecondForTheLastTenMinutes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		engine, err := host.New(host.Config{Launcher: &hosttest.Launcher{Tools: hosttest.ContractTools()}, Pools: []pool.Config{{Command: driver.Command{Path: "fake"}}}})
+		engine, err := host.New(host.Config{Launcher: &drivertest.Launcher{Tools: drivertest.ContractTools()}, Pools: []pool.Config{{Command: driver.Command{Path: "fake"}}}})
 		if err != nil {
 			t.Fatal(err)
 		}

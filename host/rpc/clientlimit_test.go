@@ -13,7 +13,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/internal/sockets/socketstest"
@@ -22,11 +22,11 @@ import (
 )
 
 // fullHost starts a host that takes a number of clients, and returns a function that connects one.
-func fullHost(t *testing.T, most int, tools ...hosttest.Tool) (connect func() *grpc.ClientConn) {
+func fullHost(t *testing.T, most int, tools ...drivertest.Tool) (connect func() *grpc.ClientConn) {
 	t.Helper()
 	t.Cleanup(func() { goleak.VerifyNone(t) })
 	engine, err := host.New(host.Config{
-		Launcher: &hosttest.Launcher{Tools: tools}, ShutdownTimeout: -1,
+		Launcher: &drivertest.Launcher{Tools: tools}, ShutdownTimeout: -1,
 		Pools: []pool.Config{{Name: "main", Size: 8, Command: driver.Command{Path: "fake"}}},
 	})
 	if err != nil {
@@ -82,7 +82,7 @@ func TestIdleClientsMakeRoomAndConnectAgainByThemselves(t *testing.T) {
 
 func TestAFullHostRefusesFurtherCallsButNoOperator(t *testing.T) {
 	started, finish := make(chan struct{}, 8), make(chan struct{})
-	connect := fullHost(t, 8, echo(), tool("wait", func(ctx context.Context, _ *hosttest.Call) ([]byte, error) {
+	connect := fullHost(t, 8, echo(), tool("wait", func(ctx context.Context, _ *drivertest.Call) ([]byte, error) {
 		started <- struct{}{}
 		select {
 		case <-finish:

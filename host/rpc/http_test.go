@@ -16,7 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -58,7 +58,7 @@ func TestStreamOverHTTPEndsAfterTheClientsSide(t *testing.T) {
 func serveHTTP(t *testing.T) http.Handler {
 	t.Helper()
 	engine, err := host.New(host.Config{
-		Launcher: &hosttest.Launcher{Tools: []hosttest.Tool{echo()}},
+		Launcher: &drivertest.Launcher{Tools: []drivertest.Tool{echo()}},
 		Pools:    []pool.Config{{Name: "main", Size: 1, Command: driver.Command{Path: "fake"}}},
 	})
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/balance"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/members"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -65,12 +66,12 @@ func (a *threeNodes) add(ctx context.Context, id string) {
 	if id == "n1" {
 		pools = append(pools, pool.Config{Name: "own", Size: 1, Command: driver.Command{Path: "fake"}})
 	}
-	wait := tool("wait", func(ctx context.Context, _ *hosttest.Call) ([]byte, error) {
+	wait := tool("wait", func(ctx context.Context, _ *drivertest.Call) ([]byte, error) {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	})
 	engine, err := host.New(host.Config{
-		Node: id, Launcher: &hosttest.Launcher{Tools: []hosttest.Tool{tool("echo", func(context.Context, *hosttest.Call) ([]byte, error) { return []byte{0xc0}, nil }), wait}},
+		Node: id, Launcher: &drivertest.Launcher{Tools: []drivertest.Tool{tool("echo", func(context.Context, *drivertest.Call) ([]byte, error) { return []byte{0xc0}, nil }), wait}},
 		ShutdownTimeout: -1, Registry: n.Node, Pools: pools, Peers: rpc.NewPeers(a.Dial),
 	})
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
@@ -35,11 +36,11 @@ type otherNode struct {
 }
 
 // newOtherNode starts one. Its server has the engine once it's bound.
-func newOtherNode(t *testing.T, tools ...hosttest.Tool) *otherNode {
+func newOtherNode(t *testing.T, tools ...drivertest.Tool) *otherNode {
 	t.Helper()
 	t.Cleanup(func() { goleak.VerifyNone(t) })
 	engine, err := host.New(host.Config{
-		Node: "n2", Launcher: &hosttest.Launcher{Tools: tools, Slots: 4}, ShutdownTimeout: -1, StreamTimeout: time.Hour,
+		Node: "n2", Launcher: &drivertest.Launcher{Tools: tools, Slots: 4}, ShutdownTimeout: -1, StreamTimeout: time.Hour,
 		Pools: []pool.Config{{Name: "main", Size: 1, Command: driver.Command{Path: "fake"}}},
 	})
 	if err != nil {
@@ -91,7 +92,7 @@ func last(ctx context.Context, r driver.Running) (chunks [][]byte, result []byte
 
 func TestCallRunsOnTheOtherNodeAsItWas(t *testing.T) {
 	var seen atomic.Pointer[driver.Invocation]
-	o := newOtherNode(t, tool("look", func(_ context.Context, c *hosttest.Call) ([]byte, error) {
+	o := newOtherNode(t, tool("look", func(_ context.Context, c *drivertest.Call) ([]byte, error) {
 		seen.Store(&c.Invocation)
 		return []byte("done"), nil
 	}))
@@ -117,7 +118,7 @@ func TestCallRunsOnTheOtherNodeAsItWas(t *testing.T) {
 
 func TestLargePayloadsTravelInPartsBothWays(t *testing.T) {
 	slow.Test(t)
-	o := newOtherNode(t, tool("echo", func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	o := newOtherNode(t, tool("echo", func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		if err := c.Emit(ctx, c.Payload); err != nil {
 			return nil, err
 		}
@@ -137,7 +138,7 @@ func TestLargePayloadsTravelInPartsBothWays(t *testing.T) {
 }
 
 func TestChunksOfTheCallerReachTheOtherNodesTool(t *testing.T) {
-	o := newOtherNode(t, tool("sum", func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	o := newOtherNode(t, tool("sum", func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		var all []byte
 		for {
 			chunk, err := c.Next(ctx)
@@ -175,7 +176,7 @@ func TestSlowReaderHoldsUpTheOtherNodesTool(t *testing.T) {
 	slow.Test(t)
 	var sent atomic.Int64
 	const chunk = 64 << 10
-	o := newOtherNode(t, tool("flood", func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+	o := newOtherNode(t, tool("flood", func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 		for range 2000 {
 			if err := c.Emit(ctx, make([]byte, chunk)); err != nil {
 				return nil, err
@@ -204,8 +205,8 @@ func TestSlowReaderHoldsUpTheOtherNodesTool(t *testing.T) {
 }
 
 // stuckTool runs until it's cancelled, and says when it began and ended.
-func stuckTool(began, ended chan<- error) hosttest.Tool {
-	return tool("stuck", func(ctx context.Context, _ *hosttest.Call) ([]byte, error) {
+func stuckTool(began, ended chan<- error) drivertest.Tool {
+	return tool("stuck", func(ctx context.Context, _ *drivertest.Call) ([]byte, error) {
 		began <- nil
 		<-ctx.Done()
 		ended <- context.Cause(ctx)

@@ -20,7 +20,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/host/rpc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -29,11 +29,11 @@ import (
 
 // serve starts a host with fake workers and gives a plain gRPC client of its API,
 // as any language would have; stop ends the API and says how that went.
-func serve(t *testing.T, tools ...hosttest.Tool) (api snakepitv1.HostClient, stop func() error) {
+func serve(t *testing.T, tools ...drivertest.Tool) (api snakepitv1.HostClient, stop func() error) {
 	t.Helper()
 	t.Cleanup(func() { goleak.VerifyNone(t) })
 	engine, err := host.New(host.Config{
-		Launcher: &hosttest.Launcher{Tools: tools}, ShutdownTimeout: -1,
+		Launcher: &drivertest.Launcher{Tools: tools}, ShutdownTimeout: -1,
 		Pools: []pool.Config{{Name: "main", Size: 1, Command: driver.Command{Path: "fake"}}},
 	})
 	if err != nil {
@@ -58,12 +58,12 @@ func serve(t *testing.T, tools ...hosttest.Tool) (api snakepitv1.HostClient, sto
 	return snakepitv1.NewHostClient(conn), func() error { endAPI(); return <-served }
 }
 
-func tool(name string, run func(ctx context.Context, call *hosttest.Call) ([]byte, error)) hosttest.Tool {
-	return hosttest.Tool{Tool: driver.Tool{Name: name, InputStream: "chunks"}, Run: run}
+func tool(name string, run func(ctx context.Context, call *drivertest.Call) ([]byte, error)) drivertest.Tool {
+	return drivertest.Tool{Tool: driver.Tool{Name: name, InputStream: "chunks"}, Run: run}
 }
 
-func echo() hosttest.Tool {
-	return tool("echo", func(_ context.Context, call *hosttest.Call) ([]byte, error) { return call.Payload, nil })
+func echo() drivertest.Tool {
+	return tool("echo", func(_ context.Context, call *drivertest.Call) ([]byte, error) { return call.Payload, nil })
 }
 
 func call(tool, contentType, payload string) *snakepitv1.HostCallRequest {
@@ -84,7 +84,7 @@ func TestJSONCallersGetJSON(t *testing.T) {
 }
 
 func TestErrorsAreStatusesWithDetails(t *testing.T) {
-	api, _ := serve(t, echo(), tool("garbage", func(context.Context, *hosttest.Call) ([]byte, error) {
+	api, _ := serve(t, echo(), tool("garbage", func(context.Context, *drivertest.Call) ([]byte, error) {
 		return []byte{0xc1}, nil // no value
 	}))
 	for name, c := range map[string]struct {
@@ -124,7 +124,7 @@ func TestStreamMustBeginWithOpen(t *testing.T) {
 }
 
 func TestMalformedChunkEndsTheCallWithItsReason(t *testing.T) {
-	api, _ := serve(t, tool("drain", func(ctx context.Context, call *hosttest.Call) ([]byte, error) {
+	api, _ := serve(t, tool("drain", func(ctx context.Context, call *drivertest.Call) ([]byte, error) {
 		_, err := call.Next(ctx)
 		return nil, err
 	}))
@@ -179,7 +179,7 @@ func TestStoppingEndsServingClientsAtOnce(t *testing.T) {
 
 func TestStoppingCutsCallsThatDoNotEnd(t *testing.T) {
 	started := make(chan struct{})
-	api, stop := serve(t, tool("stuck", func(ctx context.Context, _ *hosttest.Call) ([]byte, error) {
+	api, stop := serve(t, tool("stuck", func(ctx context.Context, _ *drivertest.Call) ([]byte, error) {
 		close(started)
 		<-ctx.Done()
 		return nil, context.Cause(ctx)

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
@@ -22,7 +22,7 @@ func encode(t *testing.T, v any) []byte {
 
 func TestWorkersLearnWhetherTheCallerReadsTables(t *testing.T) {
 	seen := make(chan bool, 1)
-	api, _ := serve(t, tool("look", func(_ context.Context, call *hosttest.Call) ([]byte, error) {
+	api, _ := serve(t, tool("look", func(_ context.Context, call *drivertest.Call) ([]byte, error) {
 		seen <- call.Tables
 		return nil, nil
 	}))

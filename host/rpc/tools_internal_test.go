@@ -11,7 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/pool"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -45,7 +45,7 @@ func TestListForACallWaitsAsTheCallWould(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				launcher := &hosttest.Launcher{Tools: []hosttest.Tool{{Tool: driver.Tool{Name: "echo"}}}}
+				launcher := &drivertest.Launcher{Tools: []drivertest.Tool{{Tool: driver.Tool{Name: "echo"}}}}
 				launcher.OnLaunch = func(ctx context.Context, _ driver.Spec, _ int) error {
 					if !sleep.For(ctx, start) {
 						return ctx.Err()

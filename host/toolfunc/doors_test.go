@@ -18,6 +18,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/logging"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -69,7 +70,7 @@ func node(t *testing.T, cluster *hosttest.Cluster, id string, log *text, pools .
 	t.Helper()
 	member := cluster.Add(id)
 	engine, err := host.New(host.Config{
-		Node: id, Launcher: &hosttest.Launcher{Tools: tools()}, Pools: pools, Registry: member, Peers: member.Peers(), ShutdownTimeout: -1,
+		Node: id, Launcher: &drivertest.Launcher{Tools: tools()}, Pools: pools, Registry: member, Peers: member.Peers(), ShutdownTimeout: -1,
 		Logger: logging.FromSlog(log.logger()),
 	})
 	if err != nil {
@@ -84,12 +85,12 @@ func node(t *testing.T, cluster *hosttest.Cluster, id string, log *text, pools .
 	return engine
 }
 
-func tools() []hosttest.Tool {
-	return []hosttest.Tool{
-		{Tool: driver.Tool{Name: "ask"}, Run: func(ctx context.Context, c *hosttest.Call) ([]byte, error) {
+func tools() []drivertest.Tool {
+	return []drivertest.Tool{
+		{Tool: driver.Tool{Name: "ask"}, Run: func(ctx context.Context, c *drivertest.Call) ([]byte, error) {
 			return c.Host(ctx, string(c.Payload), nil)
 		}},
-		{Tool: driver.Tool{Name: "echo"}, Run: func(_ context.Context, c *hosttest.Call) ([]byte, error) { return c.Payload, nil }},
+		{Tool: driver.Tool{Name: "echo"}, Run: func(_ context.Context, c *drivertest.Call) ([]byte, error) { return c.Payload, nil }},
 	}
 }
 

@@ -23,7 +23,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/cmd/host/cli"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
 )
 
@@ -31,15 +30,11 @@ const (
 	workers = 2
 	folder  = "integration/bench/"
 	anyPort = "127.0.0.1:0"
-
-	// profiledHost, given as the first argument, makes this program run as the snakepit command with CPU profiling. The
-	// second argument is the file for the profile, and the remaining arguments go to the command.
-	profiledHost = "profiled-host"
 )
 
 type options struct {
 	python, program, out, only, profile string
-	hostProfiles, child, etcd           string
+	child, etcd                         string
 	set                                 []string
 	rounds                              int
 	each                                time.Duration
@@ -47,16 +42,12 @@ type options struct {
 }
 
 func main() {
-	if len(os.Args) > 2 && os.Args[1] == profiledHost {
-		os.Exit(runAsHost())
-	}
 	var o options
 	pflag.StringVar(&o.python, "python", ".venv/bin/python", "the interpreter, with the SDK and requirements.txt")
 	pflag.StringVar(&o.program, "program", "bin/snakepit", "the program for served hosts")
 	pflag.StringVar(&o.out, "out", "", "write the figures to this `FILE` as JSON")
 	pflag.StringVar(&o.only, "only", "", "measure only what matches this `REGEXP`: rows as in '64 callers/embedded', both sides of ratios as in 'ratio/(async|http)', or telemetry; with --check, names of figures")
 	pflag.StringVar(&o.profile, "cpuprofile", "", "write a profile of this process to `FILE`")
-	pflag.StringVar(&o.hostProfiles, "hostprofiles", "", "run served hosts from this program's code, and write a profile of each into `FOLDER`")
 	pflag.StringVar(&o.child, "child", "", "measure this `SYSTEM` for the benchmark that has started this one")
 	pflag.StringArrayVar(&o.set, "set", nil, "a `KNOB=VALUE` of all hosts")
 	pflag.IntVar(&o.rounds, "rounds", shrunk(9), fmt.Sprintf("measurements for each figure; %d with --check", checkRounds))
@@ -85,17 +76,6 @@ func main() {
 func shrunk(amount int) int {
 	divisor, _ := strconv.Atoi(os.Getenv("SNAKEPIT_TEST_SHRINK")) // if the variable is unset, amount isn't reduced
 	return max(1, amount/max(1, divisor))
-}
-
-func runAsHost() int {
-	stop, err := profile(os.Args[2])
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "bench:", err)
-		return 1
-	}
-	defer stop()
-	os.Args = slices.Delete(os.Args, 1, 3)
-	return cli.Main()
 }
 
 func run(ctx context.Context, o options) error {

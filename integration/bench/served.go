@@ -35,11 +35,7 @@ func (s *systems) serve(ctx context.Context, name string, w workload, flags ...s
 	for _, knob := range s.knobs(w, s.telemetryKnobs()...) {
 		args = append(args, "--set", knob)
 	}
-	command := slices.Concat([]string{s.program}, args, flags)
-	if s.hostProfiles != "" {
-		command = slices.Concat([]string{s.self, profiledHost, filepath.Join(s.hostProfiles, name+".prof")}, args, flags)
-	}
-	p, err := s.process(ctx, command[0], command[1:]...)
+	p, err := s.process(ctx, s.program, slices.Concat(args, flags)...)
 	if err != nil {
 		return nil, err
 	}

@@ -8,10 +8,10 @@ import (
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
-// ForMCP is a host as host/mcpserver needs it.
+// ForMCP is a host as an MCP server needs it.
 type ForMCP struct{ Host }
 
-// Tools implements mcpserver.Host.
+// Tools implements assembly.MCPHost.
 func (h ForMCP) Tools(ctx context.Context) (all []driver.OfferedTool, err error) {
 	tools, err := h.Host.Tools(ctx)
 	for _, t := range tools {
@@ -22,7 +22,7 @@ func (h ForMCP) Tools(ctx context.Context) (all []driver.OfferedTool, err error)
 	return all, err
 }
 
-// Run implements mcpserver.Host.
+// Run implements assembly.MCPHost.
 func (h ForMCP) Run(ctx context.Context, r driver.Request, each func(driver.Message) error) error {
 	inv := Invocation{Tool: r.Tool, Pool: r.Pool, Session: string(r.Session), Concurrent: r.Concurrent, Declared: r.Declared, Metadata: r.Metadata, ID: r.CallID}
 	inv.OnProgress = func(p snakepit.Progress) {
@@ -38,7 +38,7 @@ func (h ForMCP) Run(ctx context.Context, r driver.Request, each func(driver.Mess
 	return each(driver.Message{Payload: result, Last: true})
 }
 
-// PoolOfSession implements mcpserver.Host.
+// PoolOfSession implements assembly.MCPHost.
 func (h ForMCP) PoolOfSession(ctx context.Context, id string) string {
 	reader, ok := h.Host.(SessionReader)
 	if !ok {

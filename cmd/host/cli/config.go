@@ -12,7 +12,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/config"
 	"github.com/snakepit-go/snakepit/host/s3"
-	"github.com/snakepit-go/snakepit/host/web"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -135,9 +134,7 @@ func httpFaults(c *config.Config) (config.Faults, error) {
 	if c.HTTPListen == "" {
 		return nil, nil
 	}
-	port := web.Config{Address: c.HTTPAddress(), OwnAuthority: c.HTTPTLSAuto, Plain: c.HTTPPlain}
-	port.Cert, port.Key, port.ClientCA = c.HTTPFiles()
-	if err := port.CheckKnobs(); err != nil {
+	if err := assembly.CheckHTTPKnobs(c); err != nil {
 		return config.Faults{{Origin: c.Origin("http_listen"), Key: "http_listen", Text: errdefs.Of(err).Message}}, err
 	}
 	return nil, nil

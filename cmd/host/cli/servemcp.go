@@ -10,7 +10,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cmd/host/backend"
 	"github.com/snakepit-go/snakepit/cmd/host/output"
-	"github.com/snakepit-go/snakepit/host/mcpserver"
+	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
 )
 
@@ -28,15 +28,15 @@ func (p *program) serveMCP(ctx context.Context, f callFlags, tools []string) err
 	if len(tools) == 0 {
 		tools = c.MCPTools
 	}
-	cfg := mcpserver.Config{Version: version(), Tools: tools, Knobs: &c.Settings, OwnsHost: f.adapter != "" || f.config != ""}
+	cfg := assembly.MCPConfig{Version: version(), Tools: tools, Knobs: &c.Settings, OwnsHost: f.adapter != "" || f.config != ""}
 	var beginning sync.Once
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	var served error
-	begin := func(h mcpserver.Host, start mcpserver.Start) {
+	begin := func(h assembly.MCPHost, start assembly.MCPStart) {
 		beginning.Do(func() {
 			cfg.Host, cfg.Start = h, start
-			serving.Go(func() { served = mcpserver.ServeStdio(ctx, cfg, p.stdin, p.stdout) })
+			serving.Go(func() { served = assembly.ServeMCP(ctx, cfg, p.stdin, p.stdout) })
 		})
 	}
 	late := &lateHost{settled: make(chan struct{})}
@@ -72,7 +72,7 @@ type lateHost struct {
 	settled  chan struct{}
 }
 
-// Await implements mcpserver.Start.
+// Await implements assembly.MCPStart.
 func (l *lateHost) Await(ctx context.Context) error {
 	select {
 	case <-l.settled:
@@ -82,7 +82,7 @@ func (l *lateHost) Await(ctx context.Context) error {
 	}
 }
 
-// HasBuilt implements mcpserver.Start.
+// HasBuilt implements assembly.MCPStart.
 func (l *lateHost) HasBuilt() bool { return l.hasBuilt.Load() }
 
 // settle records how the start has ended. Only its first call counts.

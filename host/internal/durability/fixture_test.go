@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/hosttest"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/internal/durability"
 	"github.com/snakepit-go/snakepit/host/internal/lifetime"
 	"github.com/snakepit-go/snakepit/host/pool"
@@ -33,7 +33,7 @@ type rig struct {
 	*durability.Keeper
 
 	records  checkpoint.Registry
-	launcher *hosttest.Launcher
+	launcher *drivertest.Launcher
 	store    store
 	session  *session
 	stay     uint64 // of the worker's dict
@@ -50,7 +50,7 @@ func inBubble(t *testing.T, settings checkpoint.Settings, test func(r *rig)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r := &rig{T: t, records: registry.Memories(), launcher: &hosttest.Launcher{}}
+		r := &rig{T: t, records: registry.Memories(), launcher: &drivertest.Launcher{}}
 		r.session = &session{record: record, pool: p, turn: make(chan struct{}, 1)}
 		r.Keeper = durability.New(durability.Config{Sessions: r.session, Registry: registry, Store: &r.store, Lifetime: life, Log: log, Member: p.Member})
 
@@ -224,7 +224,7 @@ func (s *session) failSaveHook(err error) {
 }
 
 // launcher launches workers that grant each request about their memory.
-type launcher struct{ *hosttest.Launcher }
+type launcher struct{ *drivertest.Launcher }
 
 func (l launcher) Launch(ctx context.Context, spec driver.Spec, serve driver.ToolServer) (driver.Worker, error) {
 	w, err := l.Launcher.Launch(ctx, spec, serve)

@@ -1,6 +1,6 @@
 //go:build unix
 
-package calls_test
+package doors_test
 
 import (
 	"context"
@@ -25,6 +25,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/host/hosttest"
 	"github.com/snakepit-go/snakepit/host/httpapi"
 	"github.com/snakepit-go/snakepit/host/inprocess"
@@ -146,7 +147,7 @@ func newNode(t *testing.T) *node {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	n := &node{Peers: here.Peers(), address: listener.Addr().String(), forwarded: make(chan driver.Request, 1)}
-	n.engine, err = host.New(host.Config{Node: "here", Registry: here, Peers: n, Launcher: &hosttest.Launcher{}})
+	n.engine, err = host.New(host.Config{Node: "here", Registry: here, Peers: n, Launcher: &drivertest.Launcher{}})
 	must(t, err)
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
