@@ -1,6 +1,6 @@
 package cluster
 
-import "github.com/snakepit-go/snakepit/cluster/fsm"
+import "github.com/snakepit-go/snakepit/internal/fsm"
 
 // Addresses says where the members are, by id, as far as this node knows. Nodes that have
 // left aren't among them.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/fsm"
 
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )

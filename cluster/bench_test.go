@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster"
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // BenchmarkOpenSession opens sessions on one node, each acknowledged from disk.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/cluster"
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // writerDir tells a process of this test that it is a writer, and where.

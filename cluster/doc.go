@@ -5,8 +5,6 @@
 // nodes. What the registry holds, and how it changes, is package fsm. What a node does while it leads is package
 // leader.
 //
-// Its exported names stay for the releases' sake, and none are added.
-//
 // # Concurrency
 //
 // A [Node] is safe for concurrent use. It owns all goroutines, Raft's included, and [Node.Done] is

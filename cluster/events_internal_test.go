@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/internal/fsm"
 )
 
 // tells waits until all others were told that a node has ended and started again, and wants

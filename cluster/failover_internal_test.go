@@ -16,15 +16,15 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health"
 
-	"github.com/snakepit-go/snakepit/cluster/leader"
+	"github.com/snakepit-go/snakepit/cluster/internal/leader"
 	"github.com/snakepit-go/snakepit/internal/slow"
 
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 
-	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/internal/fsm"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 

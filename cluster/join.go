@@ -8,12 +8,12 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/host/boltfile"
+	"github.com/snakepit-go/snakepit/internal/boltfile"
+	"github.com/snakepit-go/snakepit/internal/fsm"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 
-	"github.com/snakepit-go/snakepit/cluster/leader"
+	"github.com/snakepit-go/snakepit/cluster/internal/leader"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 

@@ -1,8 +1,8 @@
 package cluster
 
 import (
-	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/fsm"
 )
 
 // Moved lists the sessions that an owner has, or had when it was lost, by id. Sessions that

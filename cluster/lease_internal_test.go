@@ -6,8 +6,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/cluster/leader"
+	"github.com/snakepit-go/snakepit/cluster/internal/leader"
+	"github.com/snakepit-go/snakepit/internal/fsm"
 )
 
 // world is one true time, and a clock of each node that runs at its own rate from

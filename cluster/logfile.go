@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 
-	"github.com/snakepit-go/snakepit/host/boltfile"
+	"github.com/snakepit-go/snakepit/internal/boltfile"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -3,7 +3,7 @@ package cluster
 import (
 	"github.com/hashicorp/raft"
 
-	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/internal/fsm"
 
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )

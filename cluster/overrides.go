@@ -5,9 +5,9 @@ import (
 	"maps"
 	"unicode/utf8"
 
-	"github.com/snakepit-go/snakepit/cluster/fsm"
+	"github.com/snakepit-go/snakepit/internal/fsm"
+	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )

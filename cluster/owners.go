@@ -3,8 +3,8 @@ package cluster
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/fsm"
 )
 
 // Owner implements driver.OwnerRegistry. It's read from memory.

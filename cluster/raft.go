@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/host/boltfile"
+	"github.com/snakepit-go/snakepit/internal/boltfile"
+	"github.com/snakepit-go/snakepit/internal/fsm"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

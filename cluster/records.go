@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 
-	"github.com/snakepit-go/snakepit/cluster/internal/tables"
+	"github.com/snakepit-go/snakepit/internal/fsm/tables"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )

@@ -12,11 +12,11 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/cluster/internal/tables"
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/files"
+	"github.com/snakepit-go/snakepit/internal/fsm"
+	"github.com/snakepit-go/snakepit/internal/fsm/tables"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -40,7 +40,7 @@ type Restored struct {
 // its own. It has no nodes, no processes, and no owners: the sessions are given to the
 // nodes that come, and begin with their state. A session's memory is empty, and its next
 // call is told. A backup that includes memory needs [RestoreWith]. A backup's stored jobs are passed
-// over; Restore of host/embed puts them back.
+// over; Restore of host/assembly puts them back.
 //
 // The new cluster's epochs are greater than any epoch in the backup, and than any epoch of the
 // generation past. If the cluster was restored or recovered since the backup, or its log was lost,

@@ -4,8 +4,8 @@ import (
 	"context"
 	"maps"
 
-	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/fsm"
 )
 
 // State gives a session's state: its keys, values and versions. It's read from

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // TestLogIsShortenedWhileTheNodeLives lets snapshots come often, in fake time.

@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/boltfile"
+	"github.com/snakepit-go/snakepit/internal/boltfile"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

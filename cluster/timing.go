@@ -6,8 +6,8 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
+	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // The timing profiles: see [Config.Timing].

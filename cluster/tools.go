@@ -4,8 +4,8 @@ import (
 	"context"
 	"crypto/sha256"
 
-	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/fsm"
 )
 
 // PublishTools implements driver.ToolRegistry. It stores the sets of tools that aren't stored yet, and

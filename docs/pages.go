@@ -1,6 +1,4 @@
 // Package docs (not for users) holds the manual, so that an installed program can print it.
-//
-// Its exported names stay for the releases' sake, and none are added.
 package docs
 
 import "embed"

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/carry"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/internal/engine/carry"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // standInFor returns a Call that only stands for a carried call. Each leg on this host is a Call of its own.

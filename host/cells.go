@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
 	"github.com/snakepit-go/snakepit/internal/cells"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // cellDeadline returns the default deadline of a call of cells.Tool, where other calls have own. A cell's timeout is added

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // CloseIdleSession ends a session that has had no call for the time idle, and reports whether it has ended. The session's

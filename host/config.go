@@ -12,17 +12,17 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/carry"
-	"github.com/snakepit-go/snakepit/host/internal/jobs"
-	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/tracing"
+	"github.com/snakepit-go/snakepit/host/internal/engine/carry"
+	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
+	"github.com/snakepit-go/snakepit/host/internal/tracing"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/defaults"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // PoolConfig describes one pool. A snakepittest.Pool has one.

@@ -1,11 +1,9 @@
-// Package host (for authors of backends) is the engine. It finds the worker that a call runs on, on this node
+// Package host (not for users) is the engine. It finds the worker that a call runs on, on this node
 // or another one, runs the call there, retries it where that is safe, and moves sessions between nodes. Workers of one
-// adapter are in package host/pool, and the life of sessions is in host/internal/sessions.
+// adapter are in package host/internal/engine/pool, and the life of sessions is in host/internal/engine/sessions.
 //
-// What the engine needs from outside is declared in host/driver: [driver.Launcher] and [driver.Worker],
+// What the engine needs from outside is declared in internal/driver: [driver.Launcher] and [driver.Worker],
 // [driver.Registry], [driver.Peers]. It starts no process, and knows nothing of go-plugin, Raft or disks.
-//
-// A backend gives the engine other workers, registries or doors.
 //
 // # Concurrency
 //

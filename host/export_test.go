@@ -3,10 +3,10 @@ package host
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/callids"
-	"github.com/snakepit-go/snakepit/host/internal/sessions"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/internal/engine/callids"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
+	"github.com/snakepit-go/snakepit/host/internal/engine/sessions"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // MarkMemory lets a session with a home count as one that uses its memory, which takes a Python worker otherwise.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"sync"
 
-	"github.com/snakepit-go/snakepit/host/internal/callids"
-	"github.com/snakepit-go/snakepit/host/internal/keptresults"
-	"github.com/snakepit-go/snakepit/host/internal/lifetime"
+	"github.com/snakepit-go/snakepit/host/internal/engine/callids"
+	"github.com/snakepit-go/snakepit/host/internal/engine/keptresults"
+	"github.com/snakepit-go/snakepit/host/internal/engine/lifetime"
 )
 
 // Handover passes a host's workers, calls and sessions to the next process on this machine, and takes over those of the last.

@@ -3,10 +3,10 @@ package host
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
+	"github.com/snakepit-go/snakepit/host/internal/engine/toolcatalog"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // HostTool is a Go function that can be called by name.

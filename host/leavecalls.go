@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/internal/callids"
-	"github.com/snakepit-go/snakepit/host/internal/lifetime"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/internal/engine/callids"
+	"github.com/snakepit-go/snakepit/host/internal/engine/lifetime"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
 )
 
 // ResumeWait is how long resumable calls wait for the next host; zero: they end with this host.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // localRun is the [driver.Running] of a host tool that a Go caller runs.

@@ -3,8 +3,8 @@ package host
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/host/internal/lifetime"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/internal/engine/lifetime"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
 )
 
 // opening has the terms on which a call is started. It's passed down from Open, and isn't kept.

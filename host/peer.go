@@ -3,13 +3,13 @@ package host
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/keptresults"
-	"github.com/snakepit-go/snakepit/host/internal/lifetime"
-	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/tracing"
+	"github.com/snakepit-go/snakepit/host/internal/engine/keptresults"
+	"github.com/snakepit-go/snakepit/host/internal/engine/lifetime"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
+	"github.com/snakepit-go/snakepit/host/internal/tracing"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // Peer is a host as the other nodes and the registry see it. It acts on this node alone, and forwards nothing.

@@ -3,8 +3,8 @@ package host
 import (
 	"math"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/lifetime"
+	"github.com/snakepit-go/snakepit/host/internal/engine/lifetime"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // OwnerChanged handles the news that this node has begun to own a session, or has ceased

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -8,14 +8,14 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/poolset"
-	"github.com/snakepit-go/snakepit/host/internal/sessions"
-	"github.com/snakepit-go/snakepit/host/internal/toolcatalog"
-	"github.com/snakepit-go/snakepit/host/nearest"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
+	"github.com/snakepit-go/snakepit/host/internal/engine/poolset"
+	"github.com/snakepit-go/snakepit/host/internal/engine/sessions"
+	"github.com/snakepit-go/snakepit/host/internal/engine/toolcatalog"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/names"
+	"github.com/snakepit-go/snakepit/internal/nearest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // resolver finds the tool that a request means on this node.

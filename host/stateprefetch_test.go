@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/host"
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/drivertest"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/driver/drivertest"
 )
 
 // carrying is stateful with the tool carried, which gives the state that has come with its call.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/internal/lifetime"
-	"github.com/snakepit-go/snakepit/host/stats"
+	"github.com/snakepit-go/snakepit/host/internal/engine/lifetime"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
+	"github.com/snakepit-go/snakepit/internal/stats"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

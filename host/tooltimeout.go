@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/poolset"
+	"github.com/snakepit-go/snakepit/host/internal/engine/poolset"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

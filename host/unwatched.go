@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
 )
 
 // watchAfter is the least time that an awaited call runs before it gets the goroutine of

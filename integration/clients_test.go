@@ -118,7 +118,7 @@ func TestPageDiscardsNothingThatItsUserTypedSelectedOrFocused(t *testing.T) {
 	slow.System(t)
 	t.Parallel()
 	chromium := chromiumPath(t)
-	newPlace(t).foreign(t).exec(t, "node", "browser_input.mjs", chromium, filepath.Join(program.Root(t), "host", "page", "assets"))
+	newPlace(t).foreign(t).exec(t, "node", "browser_input.mjs", chromium, filepath.Join(program.Root(t), "host", "internal", "doors", "page", "assets"))
 }
 
 func TestPageInABrowser(t *testing.T) {

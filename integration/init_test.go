@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/proc"
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
 // TestAHostThatIsTheFirstProcessReapsStrangersAndIsUpgraded runs a host as a container

@@ -15,7 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/integration/census"
 	"github.com/snakepit-go/snakepit/integration/program"
-	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/internal/proc"
 )
 
 func TestASecondHostIsRefusedWhateverStateTheFirstIsIn(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"unicode"
 
-	"github.com/snakepit-go/snakepit/host/discover"
+	"github.com/snakepit-go/snakepit/internal/discover"
 )
 
 // steady is a host of steady.py with the token shop, and a client of it.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/snakepit-go/snakepit/host/discover"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/discover"
 )
 
 func (p *place) dataDir() string { return filepath.Join(p.dir, "state", "snakepit") }

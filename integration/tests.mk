@@ -69,7 +69,7 @@ test-full: need-go need-cc ## All other tests; SLICES="slow system models python
 # The slowest package starts first, so that the others run beside it.
 .PHONY: test-fast
 test-fast: need-go dev $(VENV)/.tested
-	@$(TESTRUN) go $@ $(GO_FLAGS) -short ./host/embed ./...
+	@$(TESTRUN) go $@ $(GO_FLAGS) -short ./host/assembly ./...
 
 # Go repeats the tests that a change to its own files can affect. Python's are repeated unless only Go
 # files have changed. What a change to the SDK does to Go's tests shows in `make test`, which repeats all.

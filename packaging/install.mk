@@ -37,7 +37,7 @@ install: ## Install bin/snakepit, completions and a systemd unit below PREFIX (/
 	sed -e 's|@BINDIR@|$(BINDIR)|' -e 's|@SYSCONFDIR@|$(SYSCONFDIR)|' $(OLD_SERVICE) packaging/snakepit.service >"$$work/unit"; \
 	put 755 "$(PROGRAM)" "$(BINDIR)/snakepit"; \
 	put 644 LICENSE "$(DATADIR)/doc/snakepit/LICENSE"; \
-	put 644 cmd/host/cli/NOTICE "$(DATADIR)/doc/snakepit/NOTICE"; \
+	put 644 cmd/internal/cli/NOTICE "$(DATADIR)/doc/snakepit/NOTICE"; \
 	put 644 "$$work/bash" "$(DATADIR)/bash-completion/completions/snakepit"; \
 	put 644 "$$work/zsh" "$(DATADIR)/zsh/site-functions/_snakepit"; \
 	put 644 "$$work/fish" "$(DATADIR)/fish/vendor_completions.d/snakepit.fish"; \

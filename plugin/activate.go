@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/adapters/python/venv"
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/venv"
 )
 
 // execPrefix begins the name of an adapter that is a command of the operator's.

@@ -5,7 +5,7 @@ package plugin_test
 import (
 	"testing"
 
-	"github.com/snakepit-go/snakepit/host/drivertest"
+	"github.com/snakepit-go/snakepit/internal/driver/drivertest"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
@@ -25,7 +25,7 @@ func TestLauncherOfExecutedWorkersKeepsTheContract(t *testing.T) {
 
 func contractOf(t *testing.T) drivertest.Contract {
 	t.Helper()
-	s := specFor(t, "../host/drivertest/testdata", "contract.py")
+	s := specFor(t, "../internal/driver/drivertest/testdata", "contract.py")
 	s.Settings.Fork = false
 	return drivertest.Contract{Launcher: launcher(t), Spec: s}
 }

@@ -7,12 +7,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/crashes"
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/stacks"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/crashes"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/proc"
 	"github.com/snakepit-go/snakepit/internal/sleep"
-	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/internal/stacks"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -10,8 +10,6 @@
 // A launcher reattaches the workers of its host's last start ([Launcher.Recover]) and those of
 // another host of this machine that is dead ([Launcher.Adopt]).
 //
-// Its exported names stay for the releases' sake, and none are added.
-//
 // # Limits
 //
 // The limits of package shim apply, and these:

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/proc"
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
 // forking is an adapter that tells what its process is like.

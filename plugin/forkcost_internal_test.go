@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 

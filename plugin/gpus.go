@@ -10,9 +10,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
-	"github.com/snakepit-go/snakepit/plugin/hardware"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/hardware"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

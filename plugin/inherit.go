@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/internal/container"
-	"github.com/snakepit-go/snakepit/proto/names"
+	"github.com/snakepit-go/snakepit/internal/names"
 )
 
 // minSecret is the shortest secret that inherit searches variables for. A shorter secret is likely to

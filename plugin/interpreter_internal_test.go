@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/adapters/python"
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // Interpreter is the Python that has the SDK.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/snakepit-go/snakepit/proto/names"
+	"github.com/snakepit-go/snakepit/internal/names"
 )
 
 // Bounds of the log entry that is made of one line of a worker's standard error.

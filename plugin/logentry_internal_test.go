@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/snakepit-go/snakepit/internal/shim"
 	"github.com/snakepit-go/snakepit/internal/slow"
-	"github.com/snakepit-go/snakepit/plugin/shim"
 )
 
 // These lines made go-plugin's own parser panic, or were lost on it.

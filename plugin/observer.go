@@ -1,6 +1,6 @@
 package plugin
 
-import "github.com/snakepit-go/snakepit/host/driver"
+import "github.com/snakepit-go/snakepit/internal/driver"
 
 // An Observer learns what only the launcher sees. Its methods are called from any goroutine.
 type Observer interface {

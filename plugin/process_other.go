@@ -2,7 +2,7 @@
 
 package plugin
 
-import "github.com/snakepit-go/snakepit/host/driver"
+import "github.com/snakepit-go/snakepit/internal/driver"
 
 // askForStack does nothing: these systems have no unused signal that ends every program without a
 // core dump.

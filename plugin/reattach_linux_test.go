@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/drivertest"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/driver/drivertest"
+	"github.com/snakepit-go/snakepit/internal/ledger"
 	"github.com/snakepit-go/snakepit/plugin"
-	"github.com/snakepit-go/snakepit/plugin/ledger"
 )
 
 func TestLauncherKeepsTheReattachersContract(t *testing.T) {
@@ -28,7 +28,7 @@ func TestLauncherKeepsTheReattachersContract(t *testing.T) {
 		s := &succession{cfg: plugin.Config{Dir: dir, Instance: plugin.NewInstance(), OrphanGrace: time.Minute}, path: filepath.Join(t.TempDir(), "ledger.db")}
 		first := s.open(t)
 		t.Cleanup(func() { s.end(t) })
-		return drivertest.Handover{Launcher: first, Spec: specFor(t, "../host/drivertest/testdata", "contract.py"), Next: func(t *testing.T) driver.Launcher {
+		return drivertest.Handover{Launcher: first, Spec: specFor(t, "../internal/driver/drivertest/testdata", "contract.py"), Next: func(t *testing.T) driver.Launcher {
 			t.Helper()
 			if err := s.now.Leave(time.Minute); err != nil {
 				t.Error(err)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/snakepit-go/snakepit/plugin/ledger"
+	"github.com/snakepit-go/snakepit/internal/ledger"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

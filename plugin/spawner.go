@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/plugin/ledger"
-	"github.com/snakepit-go/snakepit/plugin/shim"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/ledger"
+	"github.com/snakepit-go/snakepit/internal/shim"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/stacks"
+	"github.com/snakepit-go/snakepit/internal/stacks"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/snakepit-go/snakepit/plugin/ledger"
-	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/internal/ledger"
+	"github.com/snakepit-go/snakepit/internal/proc"
 )
 
 // Orphan is a process of a host that is dead.

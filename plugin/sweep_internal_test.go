@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/plugin/ledger"
-	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/ledger"
+	"github.com/snakepit-go/snakepit/internal/proc"
 )
 
 // sleeper is a process of this test's that has nothing to do with any host.

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/snakepit-go/snakepit/plugin/shim"
+	"github.com/snakepit-go/snakepit/internal/shim"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -1,7 +1,7 @@
 package plugin
 
 import (
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // markAfter gives lane.Config.MarkAfter: how many calls must be open before a further call may have

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/snakepit-go/snakepit/plugin/shim"
+	"github.com/snakepit-go/snakepit/internal/shim"
 )
 
 // Bounds of what is kept of a worker's standard error.

@@ -1,7 +1,5 @@
 // Package python (not for users) holds the source of the Python SDK, so that the program can install the SDK
 // that fits it without a network address or a checkout.
-//
-// Its exported names stay for the releases' sake, and none are added.
 package python
 
 import (

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/adapters/program"
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/program"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

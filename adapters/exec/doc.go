@@ -1,8 +1,6 @@
 // Package exec (not for users) is the adapter for workers that are programs in any language. It makes the
 // command that starts one. It starts no process and owns nothing. proto/WORKER.md says what such a program has to do.
 //
-// Its exported names stay for the releases' sake, and none are added.
-//
 // # Errors
 //
 // Every error in the command itself is an invalid_config that says what was looked for.

@@ -1,8 +1,6 @@
 // Package python (not for users) is the adapter for workers written in Python with the SDK. It makes the
 // command that serves a file, a module or a class with an interpreter. It starts no process and owns nothing.
 //
-// Its exported names stay for the releases' sake, and none are added.
-//
 // # Errors
 //
 // Every error in the target or the interpreter's path is an invalid_config that says

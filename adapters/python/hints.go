@@ -3,9 +3,9 @@ package python
 import (
 	"path/filepath"
 
-	"github.com/snakepit-go/snakepit/adapters/python/venv"
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/uvproject"
+	"github.com/snakepit-go/snakepit/internal/venv"
 )
 
 // hints explain the errors of a Python that can't run the SDK. Each has a command that

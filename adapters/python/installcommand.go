@@ -7,9 +7,9 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/adapters/program"
-	"github.com/snakepit-go/snakepit/adapters/python/venv"
 	"github.com/snakepit-go/snakepit/internal/files"
+	"github.com/snakepit-go/snakepit/internal/program"
+	"github.com/snakepit-go/snakepit/internal/venv"
 )
 
 // This module, and its program.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/snakepit-go/snakepit/adapters/program"
-	"github.com/snakepit-go/snakepit/adapters/python/venv"
+	"github.com/snakepit-go/snakepit/internal/program"
+	"github.com/snakepit-go/snakepit/internal/venv"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

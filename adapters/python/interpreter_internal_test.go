@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/snakepit-go/snakepit/adapters/python/venv"
+	"github.com/snakepit-go/snakepit/internal/venv"
 )
 
 // environment makes what looks like an environment, with the distributions that it names.

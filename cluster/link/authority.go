@@ -15,8 +15,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // pendingConns holds the connections that haven't finished their handshake. When it's

@@ -4,7 +4,7 @@ package main
 import (
 	"os"
 
-	"github.com/snakepit-go/snakepit/cmd/host/cli"
+	"github.com/snakepit-go/snakepit/cmd/internal/cli"
 )
 
 func main() { os.Exit(cli.Main()) }

@@ -3,8 +3,8 @@ package assembly
 import (
 	"google.golang.org/grpc"
 
-	"github.com/snakepit-go/snakepit/host/internal/activity"
-	"github.com/snakepit-go/snakepit/host/web"
+	"github.com/snakepit-go/snakepit/host/internal/doors/activity"
+	"github.com/snakepit-go/snakepit/host/internal/doors/web"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster/link"
-	"github.com/snakepit-go/snakepit/host/internal/deploy"
-	"github.com/snakepit-go/snakepit/host/internal/socket"
-	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/deploy"
+	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
+	"github.com/snakepit-go/snakepit/host/internal/doors/socket"
 	"github.com/snakepit-go/snakepit/internal/sockets"
 )
 

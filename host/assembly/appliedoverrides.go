@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit/host"
-	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/internal/config"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -7,8 +7,8 @@ import (
 	"os"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/internal/arrival"
-	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
+	"github.com/snakepit-go/snakepit/internal/arrival"
 	"github.com/snakepit-go/snakepit/internal/safetext"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/snakepit-go/snakepit/host/internal/datadir"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
 	"github.com/snakepit-go/snakepit/internal/backupfile"
 	"github.com/snakepit-go/snakepit/internal/bucket"
 	"github.com/snakepit-go/snakepit/internal/jobstore"

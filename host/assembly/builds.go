@@ -6,10 +6,10 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/snakepit-go/snakepit/adapters/python/environment"
-	"github.com/snakepit-go/snakepit/host/internal/datadir"
-	"github.com/snakepit-go/snakepit/host/internal/upgrade"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
+	"github.com/snakepit-go/snakepit/host/internal/doors/upgrade"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
+	"github.com/snakepit-go/snakepit/internal/environment"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -5,7 +5,7 @@ import (
 	"iter"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host/inprocess"
+	"github.com/snakepit-go/snakepit/host/internal/doors/inprocess"
 )
 
 var (

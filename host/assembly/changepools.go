@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
+	"github.com/snakepit-go/snakepit/internal/config"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

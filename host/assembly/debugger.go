@@ -5,7 +5,7 @@ import (
 	"net"
 	"strconv"
 
-	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/internal/config"
 )
 
 // atBreakpoint is how long a call may take under a debugger, unless the program has chosen its timeout.

@@ -4,9 +4,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/internal/arrival"
-	"github.com/snakepit-go/snakepit/host/internal/edge"
+	"github.com/snakepit-go/snakepit/host/internal/doors/edge"
+	"github.com/snakepit-go/snakepit/internal/arrival"
+	"github.com/snakepit-go/snakepit/internal/config"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 

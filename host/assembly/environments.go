@@ -14,11 +14,11 @@ import (
 	"github.com/snakepit-go/snakepit/adapters/exec"
 	builtin "github.com/snakepit-go/snakepit/adapters/interpreter"
 	"github.com/snakepit-go/snakepit/adapters/python"
-	"github.com/snakepit-go/snakepit/adapters/python/environment"
-	"github.com/snakepit-go/snakepit/adapters/python/venv"
-	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/datadir"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
+	"github.com/snakepit-go/snakepit/internal/config"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/environment"
+	"github.com/snakepit-go/snakepit/internal/venv"
 )
 
 // PoolEnvironment is the Python environment of a pool.

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/crashes"
-	"github.com/snakepit-go/snakepit/host/httpapi"
-	"github.com/snakepit-go/snakepit/host/internal/carry"
-	"github.com/snakepit-go/snakepit/host/page"
-	"github.com/snakepit-go/snakepit/host/rpc"
-	"github.com/snakepit-go/snakepit/host/web"
+	"github.com/snakepit-go/snakepit/host/internal/doors/httpapi"
+	"github.com/snakepit-go/snakepit/host/internal/doors/page"
+	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
+	"github.com/snakepit-go/snakepit/host/internal/doors/web"
+	"github.com/snakepit-go/snakepit/host/internal/engine/carry"
+	"github.com/snakepit-go/snakepit/internal/access"
+	"github.com/snakepit-go/snakepit/internal/config"
+	"github.com/snakepit-go/snakepit/internal/crashes"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -15,9 +15,9 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/client"
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/testissuer"
 )
 

@@ -7,11 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/carry"
-	"github.com/snakepit-go/snakepit/host/internal/datadir"
-	"github.com/snakepit-go/snakepit/host/internal/upgrade"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
+	"github.com/snakepit-go/snakepit/host/internal/doors/upgrade"
+	"github.com/snakepit-go/snakepit/host/internal/engine/carry"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -22,7 +22,7 @@ const (
 	reofferWait = 2 * time.Second
 )
 
-// httpUpgrade is what a host with an HTTP listener needs for upgrades. host/internal/carry/DESIGN.md has the steps.
+// httpUpgrade is what a host with an HTTP listener needs for upgrades. host/internal/engine/carry/DESIGN.md has the steps.
 type httpUpgrade struct {
 	port      *upgrade.Port         // nil: the host has no such listener, or can't be upgraded
 	handsOn   bool                  // the successor takes the port; set before Host.successor

@@ -8,19 +8,19 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
-	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/datadir"
-	"github.com/snakepit-go/snakepit/host/internal/jobs"
-	"github.com/snakepit-go/snakepit/host/internal/storedjobs"
-	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/storedjobs"
+	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
+	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
+	"github.com/snakepit-go/snakepit/internal/access"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // diskReserve is the room that new jobs leave to the registry, and to the outcomes of stored jobs.

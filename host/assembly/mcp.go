@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/httpapi"
-	"github.com/snakepit-go/snakepit/host/mcpserver"
+	"github.com/snakepit-go/snakepit/host/internal/doors/httpapi"
+	"github.com/snakepit-go/snakepit/host/internal/doors/mcpserver"
+	"github.com/snakepit-go/snakepit/internal/access"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // newMCP makes the endpoint behind the route /mcp.

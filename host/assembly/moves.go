@@ -3,8 +3,8 @@ package assembly
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -5,11 +5,11 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/cluster"
-	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/node"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/node"
+	"github.com/snakepit-go/snakepit/internal/config"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/joining"
-	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/internal/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

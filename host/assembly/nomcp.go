@@ -6,7 +6,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/snakepit-go/snakepit/host/httpapi"
+	"github.com/snakepit-go/snakepit/host/internal/doors/httpapi"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

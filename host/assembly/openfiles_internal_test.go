@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/internal/config"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/nearest"
-	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
+	"github.com/snakepit-go/snakepit/internal/config"
+	"github.com/snakepit-go/snakepit/internal/names"
+	"github.com/snakepit-go/snakepit/internal/nearest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // overrideTries is how often a change of a pool's overrides is tried while others

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster"
-	"github.com/snakepit-go/snakepit/host/crashes"
-	"github.com/snakepit-go/snakepit/host/internal/node"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/node"
+	"github.com/snakepit-go/snakepit/internal/crashes"
+	"github.com/snakepit-go/snakepit/internal/ledger"
 	"github.com/snakepit-go/snakepit/internal/registry"
 	"github.com/snakepit-go/snakepit/plugin"
-	"github.com/snakepit-go/snakepit/plugin/ledger"
 )
 
 // lockWait bounds the wait for the ledger's lock. A killed host's lock can outlast the

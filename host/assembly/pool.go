@@ -10,11 +10,11 @@ import (
 
 	"github.com/snakepit-go/snakepit/adapters/exec"
 	"github.com/snakepit-go/snakepit/adapters/python"
-	"github.com/snakepit-go/snakepit/host/breaker"
-	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/internal/engine/breaker"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/config"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/safetext"
 )
 

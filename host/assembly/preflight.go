@@ -4,11 +4,11 @@ import (
 	"context"
 	"sync"
 
-	"github.com/snakepit-go/snakepit/adapters/python/environment"
-	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/internal/datadir"
-	"github.com/snakepit-go/snakepit/host/members"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
+	"github.com/snakepit-go/snakepit/internal/config"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/environment"
+	"github.com/snakepit-go/snakepit/internal/members"
 	"github.com/snakepit-go/snakepit/plugin"
 )
 

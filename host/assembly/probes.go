@@ -3,8 +3,8 @@ package assembly
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/host/internal/probes"
-	"github.com/snakepit-go/snakepit/host/internal/upgrade"
+	"github.com/snakepit-go/snakepit/host/internal/doors/probes"
+	"github.com/snakepit-go/snakepit/host/internal/doors/upgrade"
 )
 
 // HealthURL returns the address of the listener of the knob health_listen; empty: there is none.

@@ -1,9 +1,9 @@
 package assembly
 
 import (
-	"github.com/snakepit-go/snakepit/host/discover"
-	"github.com/snakepit-go/snakepit/host/internal/datadir"
-	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
+	"github.com/snakepit-go/snakepit/internal/discover"
+	"github.com/snakepit-go/snakepit/internal/proc"
 )
 
 // Record describes a live host. It's written to the data directory's host.json.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/assembly"
 	"github.com/snakepit-go/snakepit/host/client"
-	knobs "github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/driver"
+	knobs "github.com/snakepit-go/snakepit/internal/config"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )

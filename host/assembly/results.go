@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 
-	"github.com/snakepit-go/snakepit/host/internal/keptresults"
+	"github.com/snakepit-go/snakepit/host/internal/engine/keptresults"
 )
 
 // resultsFolder is where results_on_disk keeps results, in the data directory.

@@ -1,6 +1,6 @@
 package assembly
 
-import "github.com/snakepit-go/snakepit/host/web"
+import "github.com/snakepit-go/snakepit/host/internal/doors/web"
 
 // Routes are all that the HTTP listener has.
 func (h *Host) Routes() []web.Route {

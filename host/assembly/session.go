@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // CloseSession is embed.Host.CloseSession, which has its description.

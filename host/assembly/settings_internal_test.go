@@ -13,11 +13,11 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host"
-	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/pool"
-	"github.com/snakepit-go/snakepit/host/telemetry"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/telemetry"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/config"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -52,7 +52,7 @@ func adapterFolder(t *testing.T) string {
 
 func TestEveryKnobOfAPoolReachesTheEngine(t *testing.T) {
 	t.Parallel()
-	// What they do is done before the engine: see the tests of host/config.
+	// What they do is done before the engine: see the tests of internal/config.
 	elsewhere := []string{"max_workers", "worker_profile", "adapter", "python", "directory", "min_size", "scale_up_delay", "idle_timeout"}
 	base := mustLoadSettings(t).pools[0]
 	for _, k := range config.Knobs() {

@@ -10,14 +10,14 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/adapters/exec"
-	"github.com/snakepit-go/snakepit/adapters/program"
 	"github.com/snakepit-go/snakepit/adapters/python"
-	"github.com/snakepit-go/snakepit/adapters/python/environment"
-	"github.com/snakepit-go/snakepit/adapters/python/venv"
-	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/config"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
+	"github.com/snakepit-go/snakepit/internal/environment"
 	"github.com/snakepit-go/snakepit/internal/pack"
+	"github.com/snakepit-go/snakepit/internal/program"
+	"github.com/snakepit-go/snakepit/internal/venv"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

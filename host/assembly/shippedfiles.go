@@ -10,16 +10,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/adapters/program"
 	"github.com/snakepit-go/snakepit/adapters/python"
-	"github.com/snakepit-go/snakepit/adapters/python/environment"
-	"github.com/snakepit-go/snakepit/adapters/python/venv"
-	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/internal/bundle"
+	"github.com/snakepit-go/snakepit/internal/config"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/environment"
 	"github.com/snakepit-go/snakepit/internal/pack"
+	"github.com/snakepit-go/snakepit/internal/program"
+	"github.com/snakepit-go/snakepit/internal/userfile"
 	"github.com/snakepit-go/snakepit/internal/uvproject"
+	"github.com/snakepit-go/snakepit/internal/venv"
 )
 
 var requiresPython = regexp.MustCompile(`(?m)^#? *requires-python *= *["']([^"']+)["']`)

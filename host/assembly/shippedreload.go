@@ -5,11 +5,11 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/snakepit-go/snakepit/adapters/python/venv"
 	"github.com/snakepit-go/snakepit/host"
-	"github.com/snakepit-go/snakepit/host/pool"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
 	"github.com/snakepit-go/snakepit/internal/pack"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
+	"github.com/snakepit-go/snakepit/internal/venv"
 )
 
 // reloadPool replaces the workers of one pool. Shipped code is unpacked as it is now.

@@ -8,12 +8,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/telemetry"
 	"github.com/snakepit-go/snakepit/host/events"
-	"github.com/snakepit-go/snakepit/host/internal/datadir"
-	"github.com/snakepit-go/snakepit/host/telemetry"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/otelenv"
-	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/internal/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/snakepit-go/snakepit/host/access"
-	"github.com/snakepit-go/snakepit/host/rpc"
+	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/tokens"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )

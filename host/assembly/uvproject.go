@@ -8,14 +8,14 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/adapters/program"
 	"github.com/snakepit-go/snakepit/adapters/python"
-	"github.com/snakepit-go/snakepit/adapters/python/environment"
-	"github.com/snakepit-go/snakepit/adapters/python/venv"
-	"github.com/snakepit-go/snakepit/host/config"
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/bundle"
+	"github.com/snakepit-go/snakepit/internal/config"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/environment"
+	"github.com/snakepit-go/snakepit/internal/program"
 	"github.com/snakepit-go/snakepit/internal/uvproject"
+	"github.com/snakepit-go/snakepit/internal/venv"
 )
 
 // environmentOf describes the Python environment of pool i, for every command. An adapter in a uv project gets that

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/internal/datadir"
-	"github.com/snakepit-go/snakepit/host/members"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
+	"github.com/snakepit-go/snakepit/internal/members"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

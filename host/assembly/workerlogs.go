@@ -3,7 +3,7 @@ package assembly
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/host/internal/datadir"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
 )
 
 // pruneWorkerLogs removes old logs of ended workers until ctx ends.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/host/discover"
+	"github.com/snakepit-go/snakepit/internal/discover"
 )
 
 // splitAddresses splits a list of addresses, and drops repeated ones. A socket whose path has a

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host/input"
+	"github.com/snakepit-go/snakepit/host/internal/input"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"

@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host/discover"
-	"github.com/snakepit-go/snakepit/host/internal/mux"
+	"github.com/snakepit-go/snakepit/host/internal/doors/mux"
+	"github.com/snakepit-go/snakepit/internal/discover"
 	"github.com/snakepit-go/snakepit/internal/putbuffer"
 	"github.com/snakepit-go/snakepit/internal/sockets"
 	"github.com/snakepit-go/snakepit/proto/errdefs"

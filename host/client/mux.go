@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/snakepit-go/snakepit/host/internal/mux"
+	"github.com/snakepit-go/snakepit/host/internal/doors/mux"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 

@@ -3,7 +3,7 @@ package client
 import (
 	"testing"
 
-	"github.com/snakepit-go/snakepit/host/internal/policy/policytest"
+	"github.com/snakepit-go/snakepit/host/internal/doors/policy/policytest"
 )
 
 func TestReleasedOperationsAreRepeatedAndRoutedAsBefore(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host/toolfunc"
-	"github.com/snakepit-go/snakepit/host/tracing"
+	"github.com/snakepit-go/snakepit/host/internal/toolfunc"
+	"github.com/snakepit-go/snakepit/host/internal/tracing"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"

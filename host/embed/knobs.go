@@ -3,7 +3,7 @@ package embed
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/internal/config"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/tooltypes"
 	"github.com/snakepit-go/snakepit/plugin/invocation"
 	"github.com/snakepit-go/snakepit/plugin/lane"

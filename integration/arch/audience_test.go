@@ -9,21 +9,20 @@ import (
 	"testing"
 )
 
-// The packages that others are meant to import.
+// Only these packages can be imported by others. The manual shows those for users.
 var (
 	forUsers = []string{
-		".", "host/embed", "host/client", "host/snakepittest", "host/events", "host/logging", "plugin/worker", "proto/errdefs", "proto/values", "cluster/link",
-		"adapters/interpreter", "host/s3", "host/sqlite", "host/postgres",
+		".", "host/embed", "host/client", "host/snakepittest", "host/events", "host/s3", "host/sqlite", "host/postgres",
+		"plugin/worker", "plugin/lane/lanetest", "proto/errdefs", "proto/values", "cluster/link", "adapters/interpreter",
 	}
-	forBackends = []string{"host", "host/driver", "host/hosttest", "plugin/lane/lanetest", "proto/snakepit/v1"}
+	notForUsers = []string{"host", "host/assembly", "plugin", "plugin/lane", "cluster", "adapters/python", "adapters/exec", "docs", "python"}
 )
 
-// What the comment of a package that can be imported says of its audience. The last two stand in its
+// What the comment of a package that can be imported says of its audience. The second stands in its
 // first sentence, which is all that a list of packages shows.
 const (
 	saysForUsers    = "This package is for programs that use Snakepit."
-	saysForBackends = " (for authors of backends) "
-	saysKept        = " (not for users) "
+	saysNotForUsers = " (not for users) "
 )
 
 func TestEveryPackageSaysWhomItIsFor(t *testing.T) {
@@ -33,24 +32,16 @@ func TestEveryPackageSaysWhomItIsFor(t *testing.T) {
 		if p.generated() || p.Name == "main" || isPrivate(dir) {
 			continue
 		}
-		want := audienceOf(dir)
-		if want != saysForUsers {
-			want = "Package " + p.Name + want
+		want := saysForUsers
+		if slices.Contains(notForUsers, dir) {
+			want = "Package " + p.Name + saysNotForUsers
+		} else if !slices.Contains(forUsers, dir) {
+			t.Errorf("%s can be imported by others; put it under an internal folder", p.ImportPath)
 		}
 		if !strings.Contains(packageComment(t, p), want) {
 			t.Errorf("%s: the package's comment lacks %q", p.ImportPath, want)
 		}
 	}
-}
-
-func audienceOf(dir string) string {
-	switch {
-	case slices.Contains(forUsers, dir):
-		return saysForUsers
-	case slices.Contains(forBackends, dir):
-		return saysForBackends
-	}
-	return saysKept
 }
 
 // isPrivate reports whether nothing in a folder is promised to other programs.

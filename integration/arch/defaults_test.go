@@ -9,7 +9,7 @@ import (
 )
 
 // copiedDefaults finds a number that a function withDefaults gives to a field that is zero. Such a number is a knob's
-// default, and a second copy of it in host/config's table could drift.
+// default, and a second copy of it in internal/config's table could drift.
 func copiedDefaults(file *ast.File, complain complaint) {
 	for _, decl := range file.Decls {
 		fn, ok := decl.(*ast.FuncDecl)
@@ -19,7 +19,7 @@ func copiedDefaults(file *ast.File, complain complaint) {
 		ast.Inspect(fn, func(n ast.Node) bool {
 			call, ok := n.(*ast.CallExpr)
 			if ok && types.ExprString(call.Fun) == "cmp.Or" && len(call.Args) > 1 && isNumber(call.Args[len(call.Args)-1]) {
-				complain(call.Pos(), "a default is written out; take it from internal/defaults, as host/config's table does")
+				complain(call.Pos(), "a default is written out; take it from internal/defaults, as internal/config's table does")
 			}
 			return true
 		})

@@ -22,7 +22,7 @@ func TestLinksBetweenPagesLead(t *testing.T) {
 
 func TestLicenceOfEachPackageIsTheProjects(t *testing.T) {
 	t.Parallel()
-	for _, copied := range []string{"cmd/host/cli/LICENSE", "python/LICENSE"} {
+	for _, copied := range []string{"cmd/internal/cli/LICENSE", "python/LICENSE"} {
 		if read(t, copied) != read(t, "LICENSE") {
 			t.Errorf("%s differs from LICENSE: packages can hold only what's in their own folder, so it's a copy", copied)
 		}

@@ -24,17 +24,17 @@ const module = "github.com/snakepit-go/snakepit"
 // mustNotReach limits what a package may pull in, however far down.
 func mustNotReach() map[string][]string {
 	return map[string][]string{
-		"host":           {"os/exec", "github.com/hashicorp/raft", "github.com/hashicorp/go-plugin", "go.etcd.io"},
-		"host/client":    {"github.com/hashicorp", "go.etcd.io", "google.golang.org/grpc/health"}, // a program may have its own health.proto
-		"":               {"os/exec", "github.com/hashicorp", "go.etcd.io"},
-		"host/httpapi":   {module + "/cluster/fsm", "github.com/hashicorp/go-plugin", "go.etcd.io"},
-		"host/mcpserver": {module + "/cluster", "github.com/hashicorp/go-plugin", "go.etcd.io"},
+		"host":                          {"os/exec", "github.com/hashicorp/raft", "github.com/hashicorp/go-plugin", "go.etcd.io"},
+		"host/client":                   {"github.com/hashicorp", "go.etcd.io", "google.golang.org/grpc/health"}, // a program may have its own health.proto
+		"":                              {"os/exec", "github.com/hashicorp", "go.etcd.io"},
+		"host/internal/doors/httpapi":   {module + "/internal/fsm", "github.com/hashicorp/go-plugin", "go.etcd.io"},
+		"host/internal/doors/mcpserver": {module + "/cluster", "github.com/hashicorp/go-plugin", "go.etcd.io"},
 		// Users' tests import it, and shouldn't get what our own tests need.
 		"host/snakepittest": {"github.com/google/go-cmp", "pgregory.net/rapid", "github.com/hashicorp/raft", "go.etcd.io"},
 		// It's executed again as a process that must stay small.
-		"plugin/shim": {"google.golang.org", "github.com/hashicorp", "go.etcd.io", "net/http"},
-		"plugin":      {module + "/cluster", "github.com/hashicorp/raft"},
-		"cluster":     {module + "/plugin", "github.com/hashicorp/go-plugin", "os/exec"},
+		"internal/shim": {"google.golang.org", "github.com/hashicorp", "go.etcd.io", "net/http"},
+		"plugin":        {module + "/cluster", "github.com/hashicorp/raft"},
+		"cluster":       {module + "/plugin", "github.com/hashicorp/go-plugin", "os/exec"},
 	}
 }
 

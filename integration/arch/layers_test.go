@@ -12,44 +12,28 @@ type layer struct {
 	folders []string // each with all that is below it; "" is the root package alone
 }
 
-// layers is the architecture. A package is in the layer that names the nearest folder around it. So a new
-// package under internal is a contract, and one under host is a part of the engine, unless it's listed.
+// layers is the architecture. A package is in the layer that names the nearest folder around it.
 func layers() []layer {
 	return []layer{
 		{name: "wire", folders: []string{"proto"}},
 		{
-			// The interfaces between the layers above, and the libraries that those share.
-			name: "contracts", uses: []string{"wire"},
-			folders: []string{"", "internal", "docs", "python", "host/driver", "host/stacks", "host/userfile"},
+			// The interfaces between the layers above, and the libraries that several top-level folders share.
+			name: "contracts", uses: []string{"wire"}, folders: []string{"", "internal", "docs", "python"},
+		},
+		{
+			// Processes, Raft and databases. The backends and the engine don't import each other.
+			name: "backends", uses: []string{"wire", "contracts"},
+			folders: []string{"adapters", "cluster", "plugin", "host/postgres", "host/s3", "host/sqlite"},
 		},
 		{name: "engine", uses: []string{"wire", "contracts"}, folders: []string{"host"}},
 		{
-			// Processes, Raft and disks. The backends and the engine don't import each other.
-			name: "backends", uses: []string{"wire", "contracts"},
-			folders: []string{
-				"adapters", "cluster", "plugin", "host/backups", "host/boltfile", "host/crashes", "host/s3", "internal/bucket", "internal/memorystore",
-				"host/postgres", "host/sqlite", "internal/jobstore/sqlstore",
-			},
-		},
-		{
-			// The ways into a host, with their clients and their configuration.
-			name: "doors", uses: []string{"wire", "contracts", "engine", "backends"},
-			folders: []string{
-				"host/access", "host/client", "host/config", "host/discover", "host/httpapi",
-				"host/inprocess", "host/jsontool", "host/mcpserver", "host/page", "host/rpc", "host/web",
-				"host/internal/activity", "host/internal/arrival", "host/internal/edge", "host/internal/httptool",
-				"host/internal/mcptool", "host/internal/mux", "host/internal/policy", "host/internal/probes", "host/internal/quota",
-				"host/internal/socket", "host/internal/upgrade", "internal/putbuffer", "internal/tokens",
-			},
+			// The ways into a host, and its client.
+			name: "doors", uses: []string{"wire", "contracts", "engine", "backends"}, folders: []string{"host/internal/doors", "host/client"},
 		},
 		{
 			// What makes a running host of the parts.
 			name: "assembly", uses: []string{"wire", "contracts", "engine", "backends", "doors"},
-			folders: []string{
-				"host/embed", "host/snakepittest", "host/telemetry", "host/watch", "host/internal/datadir",
-				"host/internal/deploy", "host/internal/formation", "host/internal/jobargs", "host/internal/node", "host/internal/storedjobs",
-				"host/internal/takeover", "internal/joining", "internal/otelenv", "internal/pack",
-			},
+			folders: []string{"host/assembly", "host/embed", "host/snakepittest"},
 		},
 		{
 			name: "programs", uses: []string{"wire", "contracts", "engine", "backends", "doors", "assembly"},

@@ -63,7 +63,7 @@ func TestPlantedSourceFaultsAreFound(t *testing.T) {
 		"a goroutine in a test":                    {"a_test.go", `func f() { go f() }`, ""},
 		"an init":                                  {"a.go", `func init() {}`, "init"},
 		"a method called init":                     {"a.go", `type t int; func (t) init() {}`, ""},
-		"the shim's init":                          {"plugin/shim/init.go", `func init() {}`, ""},
+		"the shim's init":                          {"internal/shim/init.go", `func init() {}`, ""},
 		"a name that says nothing":                 {"a.go", `type PoolManager struct{}`, "says nothing"},
 		"an unexported one":                        {"a.go", `type helper struct{}`, "says nothing"},
 		"one inside a function":                    {"a.go", `func f() { type callInfo int }`, "says nothing"},

@@ -59,7 +59,7 @@ func sourceFaults(path string, src []byte) []string {
 	if strings.Contains(filepath.ToSlash(path), "host/") && !strings.Contains(filepath.ToSlash(path), "cmd/") {
 		quotedMessages(file, complain)
 	}
-	if !strings.HasSuffix(filepath.ToSlash(path), "plugin/shim/init.go") {
+	if !strings.HasSuffix(filepath.ToSlash(path), "internal/shim/init.go") {
 		inits(file, complain)
 	}
 	return faults
@@ -79,7 +79,7 @@ func unownedGoroutines(file *ast.File, complain complaint) {
 func inits(file *ast.File, complain complaint) {
 	for _, decl := range file.Decls {
 		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv == nil && fn.Name.Name == "init" {
-			complain(fn.Pos(), "init; only plugin/shim/init.go has one")
+			complain(fn.Pos(), "init; only internal/shim/init.go has one")
 		}
 	}
 }

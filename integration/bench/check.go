@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/snakepit-go/snakepit/cmd/host/output"
 	"github.com/snakepit-go/snakepit/integration/internal/release"
+	"github.com/snakepit-go/snakepit/internal/output"
 )
 
 const (

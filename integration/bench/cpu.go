@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/internal/proc"
 )
 
 // ticksPerSecond is the unit of times in /proc.

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/snakepit-go/snakepit/cmd/host/loadgen"
-	"github.com/snakepit-go/snakepit/proto/rawio"
+	"github.com/snakepit-go/snakepit/internal/loadgen"
+	"github.com/snakepit-go/snakepit/internal/rawio"
 )
 
 // answerTimeout is how long the latest request may wait for the expected answer.

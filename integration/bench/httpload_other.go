@@ -7,7 +7,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/snakepit-go/snakepit/cmd/host/loadgen"
+	"github.com/snakepit-go/snakepit/internal/loadgen"
 )
 
 func repeatExchanges(context.Context, []exchange, time.Duration) (loadgen.Result, error) {

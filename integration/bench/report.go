@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/snakepit-go/snakepit/cmd/host/output"
+	"github.com/snakepit-go/snakepit/internal/output"
 )
 
 type report struct {

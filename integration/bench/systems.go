@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/snakepit-go/snakepit/cmd/host/loadgen"
+	"github.com/snakepit-go/snakepit/internal/loadgen"
 )
 
 // system is a system under test, such as an embedded host or a gRPC server. Calling it runs the workload w for the

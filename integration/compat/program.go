@@ -57,14 +57,15 @@ func describeProgram(ctx context.Context, root, tree string, earlier description
 // the command describe-itself, so the tree stays as it is.
 func buildDescriber(ctx context.Context, tree, scratch string) (string, error) {
 	added := map[string]string{}
-	for _, name := range []string{"describe.go", "describemore.go"} {
+	inTree := layoutOf(tree)
+	for name, dir := range map[string]string{"describe.go": "cmd/internal/cli", "describemore.go": "cmd/internal/cli", "describedoors.go": "host/assembly"} {
 		text, err := extractors.ReadFile("testdata/" + name)
 		if err != nil {
 			return "", err
 		}
 		file := filepath.Join(scratch, name)
-		added[filepath.Join(tree, "cmd", "host", "cli", name)] = file
-		if err := os.WriteFile(file, text, 0o600); err != nil {
+		added[filepath.Join(tree, inTree.Replace(dir), name)] = file
+		if err := os.WriteFile(file, []byte(inTree.Replace(string(text))), 0o600); err != nil {
 			return "", err
 		}
 	}
@@ -75,6 +76,17 @@ func buildDescriber(ctx context.Context, tree, scratch string) (string, error) {
 	// Without symbols the link is faster.
 	_, err := output(ctx, tree, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-overlay", overlay, "-o", program, "./cmd/host")
 	return program, err
+}
+
+// layoutOf turns today's paths of packages into those of a tree.
+func layoutOf(tree string) *strings.Replacer {
+	if _, err := os.Stat(filepath.Join(tree, "host", "assembly")); err == nil {
+		return strings.NewReplacer()
+	}
+	return strings.NewReplacer(
+		"cmd/internal/cli", "cmd/host/cli", "internal/output", "cmd/host/output", "internal/config", "host/config",
+		"host/assembly/internal/", "host/", "host/internal/doors/", "host/", "host/assembly", "host/embed", "package assembly", "package embed",
+	)
 }
 
 const (

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host/access"
 	"github.com/snakepit-go/snakepit/integration/gengo/testdata/hints"
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )

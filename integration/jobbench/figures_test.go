@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/snakepit-go/snakepit/cmd/host/loadgen"
 	"github.com/snakepit-go/snakepit/integration/program"
+	"github.com/snakepit-go/snakepit/internal/loadgen"
 	"github.com/snakepit-go/snakepit/internal/testpostgres"
 )
 

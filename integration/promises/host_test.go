@@ -12,7 +12,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/integration/census"
-	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/internal/proc"
 )
 
 // host is a running `snakepit serve`, with a client on its socket. The machine's commands go to it.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // With these prefixes a command's variables can change while its digest stays. So the next version of the host takes

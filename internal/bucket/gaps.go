@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/snakepit-go/snakepit/cluster/fsm"
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/fsm"
 )
 
 // Gap is a session that a backup lists without its checkpoint.

@@ -3,7 +3,7 @@ package calls
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // Reader gives progress reports and chunks, and then a result, as host.Call and driver.Running do.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 var errBroken = errors.New("broken")

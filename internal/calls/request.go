@@ -2,7 +2,7 @@ package calls
 
 import (
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 

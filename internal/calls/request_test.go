@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // withEachField gives a value of T for each of its fields, in which only that field is set.

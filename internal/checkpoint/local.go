@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // Local is a driver.MemoryRegistry that also keeps a Record with each session. It serves hosts that

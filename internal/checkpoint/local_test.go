@@ -3,10 +3,10 @@ package checkpoint_test
 import (
 	"testing"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/drivertest"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/driver/drivertest"
 )
 
 func TestLocalKeepsTheContracts(t *testing.T) {

@@ -1,8 +1,6 @@
 // Package checkpoint has the contracts for the memory of sessions: the record that the registry keeps
-// of it, and the store that has its checkpoints. host/internal/durability/DESIGN.md shows how they
+// of it, and the store that has its checkpoints. host/internal/engine/durability/DESIGN.md shows how they
 // work together.
-//
-// This package is internal to Snakepit.
 package checkpoint
 
 import (
@@ -10,7 +8,7 @@ import (
 	"encoding/hex"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // Hash is the SHA-256 of a chunk or of a manifest.

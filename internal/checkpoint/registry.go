@@ -3,7 +3,7 @@ package checkpoint
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // Registry keeps a Record with each session, and forgets it with the session. It's safe for concurrent use.

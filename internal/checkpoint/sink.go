@@ -1,6 +1,6 @@
 package checkpoint
 
-import "github.com/snakepit-go/snakepit/host/driver"
+import "github.com/snakepit-go/snakepit/internal/driver"
 
 // Content is a checkpoint as proto/MEMORY.md defines it, whatever files a store makes of it.
 type Content struct {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 // Store keeps checkpoints on this node's disk, and their copies on other nodes. It removes a checkpoint

@@ -1,5 +1,5 @@
-// Package defaults has the default values of those knobs (settings) that code outside host/config also needs; the engine,
-// for example, uses them for config fields that are zero. The table of knobs in host/config takes these values from here,
+// Package defaults has the default values of those knobs (settings) that code outside internal/config also needs; the engine,
+// for example, uses them for config fields that are zero. The table of knobs in internal/config takes these values from here,
 // and defines all other defaults itself. Each constant is named after its knob. Sizes are in bytes.
 package defaults
 

@@ -7,6 +7,4 @@
 //
 // The Python SDK spells the same messages, so no name may change. Times are microseconds since 1970, and durations
 // are microseconds. Zero and an absent field both mean none.
-//
-// This package is internal to Snakepit.
 package jobwire

@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/snakepit-go/snakepit/host/discover"
+	"github.com/snakepit-go/snakepit/internal/discover"
 )
 
 const file = "joining.json"

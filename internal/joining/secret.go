@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/userfile"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

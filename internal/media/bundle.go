@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/proto/names"
+	"github.com/snakepit-go/snakepit/internal/names"
 )
 
 // Unseen names what a reader misses who gets only the plain text and the pictures of a cell's outputs, each name once.

@@ -2,8 +2,6 @@
 // nodes. It implements [checkpoint.Store], and the host's side of the socket in proto/MEMORY.md. It
 // never looks into a checkpoint. DESIGN.md has the format on disk.
 //
-// This package is internal to Snakepit.
-//
 // # Concurrency
 //
 // A [Store] is safe for concurrent use. [Store.Run] owns the goroutines that serve the socket, collect

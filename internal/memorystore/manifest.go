@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 const (

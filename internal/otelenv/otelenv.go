@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/internal/config"
 )
 
 // fromVariables is the value of otlp_endpoint that takes the endpoints from the variables.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/snakepit-go/snakepit/host/config"
+	"github.com/snakepit-go/snakepit/internal/config"
 	"github.com/snakepit-go/snakepit/internal/otelenv"
 )
 

@@ -3,8 +3,8 @@ package poolstatus
 import (
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
-	"github.com/snakepit-go/snakepit/host/stats"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/stats"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

@@ -2,8 +2,6 @@
 // memfds, and hands each to the workers that show its name. The host takes no part, so a buffer
 // outlasts its host's restart. proto/VALUES.md has the protocol.
 //
-// This package is internal to Snakepit.
-//
 // # Concurrency
 //
 // A [Set] is safe for concurrent use. A buffer's goroutines have ended when its release returns.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"sync"
 
-	"github.com/snakepit-go/snakepit/plugin/arena"
+	"github.com/snakepit-go/snakepit/internal/arena"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
-	"github.com/snakepit-go/snakepit/proto/names"
+	"github.com/snakepit-go/snakepit/internal/names"
 )
 
 // EscapeJSON returns the same document, without characters that drive a terminal. They can only be

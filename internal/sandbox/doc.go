@@ -1,5 +1,3 @@
 // Package sandbox has the policy that a host gives the workers of a pool with a sandbox. proto/SANDBOX.md is the
 // contract with the SDK, which applies it.
-//
-// This package is internal to Snakepit.
 package sandbox

@@ -1,6 +1,4 @@
 // Package sleep waits for a time within a context.
-//
-// This package is internal to Snakepit.
 package sleep
 
 import (

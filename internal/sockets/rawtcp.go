@@ -9,7 +9,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/snakepit-go/snakepit/proto/rawio"
+	"github.com/snakepit-go/snakepit/internal/rawio"
 )
 
 // RawTCPListener accepts connections that [RawTCP] has wrapped.

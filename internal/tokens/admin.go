@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/internal/access"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 

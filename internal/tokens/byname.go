@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/internal/access"
 )
 
 // moment is a time in nanoseconds since 1970. It orders the tokens and revocations of one name.

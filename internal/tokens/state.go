@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/access"
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

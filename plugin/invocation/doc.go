@@ -1,7 +1,5 @@
-// Package invocation (not for users) converts the engine's calls (host/driver) to those of a lane (plugin/lane)
+// Package invocation (not for users) converts the engine's calls (internal/driver) to those of a lane (plugin/lane)
 // and back. Both kinds of worker use it: those that are processes, and those that a test runs inside its program.
-//
-// Its exported names stay for the releases' sake, and none are added.
 //
 // # Errors
 //

@@ -3,7 +3,7 @@ package invocation
 import (
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/driver"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )

@@ -10,8 +10,6 @@
 //	call, err := l.Open(ctx, lane.Request{Tool: "predict", Payload: args})
 //	m, err := call.Recv(ctx)
 //
-// Its exported names stay for the releases' sake, and none are added.
-//
 // # Concurrency
 //
 // A [Lane] is safe for concurrent use. It has a reading goroutine, a writing goroutine, and

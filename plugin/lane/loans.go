@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/snakepit-go/snakepit/plugin/arena"
+	"github.com/snakepit-go/snakepit/internal/arena"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 

@@ -15,7 +15,7 @@ from snakepit import errors
 from snakepit.client._queries import Query
 from snakepit.v1 import host_pb2
 
-RECORD = Path(__file__).parents[2] / "host/internal/policy/policytest/released.txt"
+RECORD = Path(__file__).parents[2] / "host/internal/doors/policy/policytest/released.txt"
 
 
 def released(method: str) -> dict[str, str]:

@@ -1,4 +1,4 @@
-"""The hidden error of a host tool in the harness. host/embed tests it with a real host."""
+"""The hidden error of a host tool in the harness. host/assembly tests it with a real host."""
 
 import pytest
 

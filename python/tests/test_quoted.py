@@ -1,4 +1,4 @@
-"""A quoted number gives a tool what the plain number gives. host/embed tests it with Go's."""
+"""A quoted number gives a tool what the plain number gives. host/assembly tests it with Go's."""
 
 import dataclasses
 import decimal

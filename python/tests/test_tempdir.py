@@ -1,4 +1,4 @@
-"""ctx.tempdir in the harness. host/embed tests it in real workers."""
+"""ctx.tempdir in the harness. host/assembly tests it in real workers."""
 
 import os
 import threading

@@ -1,4 +1,2 @@
 // Package jobargs checks the arguments of a job against its tool's parameters, without decoding their values.
-//
-// This package is internal to Snakepit.
 package jobargs

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/snakepit-go/snakepit/host/nearest"
+	"github.com/snakepit-go/snakepit/internal/names"
+	"github.com/snakepit-go/snakepit/internal/nearest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // Parameters are the names that a tool takes. The zero value takes any.

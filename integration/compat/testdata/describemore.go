@@ -1,5 +1,5 @@
 // This file goes with describe.go into the program. It describes
-// routes, HTTP statuses, metrics, and the fields that commands print with -o json.
+// HTTP statuses, and the fields that commands print with -o json.
 package cli
 
 import (
@@ -10,17 +10,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/cmd/host/output"
-	"github.com/snakepit-go/snakepit/host/httpapi"
-	"github.com/snakepit-go/snakepit/host/page"
-	"github.com/snakepit-go/snakepit/host/telemetry"
-	"github.com/snakepit-go/snakepit/host/web"
+	assembled "github.com/snakepit-go/snakepit/host/assembly"
+	"github.com/snakepit-go/snakepit/internal/output"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func (d description) more() {
-	d.routes()
-	d.metrics()
+	assembled.DescribeDoors(d)
 	for _, r := range errdefs.Reasons() {
 		d["reason "+string(r)+" over-http"] = fmt.Sprint("status ", errdefs.HTTPStatus(errdefs.New(r, "")))
 	}
@@ -28,29 +24,6 @@ func (d description) more() {
 	for command, documents := range jsonOutputs() {
 		for _, document := range documents {
 			d.fields("json snakepit "+command+" ", reflect.TypeOf(document.value), nil)
-		}
-	}
-}
-
-func (d description) routes() {
-	for _, r := range slices.Concat(httpapi.API{}.Routes(), new(page.Page).Routes(), new(web.Server).Routes(), web.Monitoring(nil, nil)) {
-		text := "for the role " + string(r.Role)
-		if r.OpenOnLoopback {
-			text += ", and open on loopback"
-		}
-		d["route "+r.Pattern] = text
-	}
-	// host/embed adds this route itself. Like the others, it's dropped if the running host lacks it.
-	d["route POST /mcp"] = "MCP"
-}
-
-func (d description) metrics() {
-	for _, group := range telemetry.Catalogue() {
-		for _, m := range group.Metrics {
-			d["metric "+m.Name] = strings.TrimSpace("a " + string(m.Type) + " " + m.Unit)
-			for _, label := range m.Labels {
-				d["metric "+m.Name+" "+label] = "a label"
-			}
 		}
 	}
 }

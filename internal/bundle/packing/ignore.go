@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/host/userfile"
 	"github.com/snakepit-go/snakepit/internal/bundle"
+	"github.com/snakepit-go/snakepit/internal/userfile"
 )
 
 const (

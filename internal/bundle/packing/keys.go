@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/userfile"
 )
 
 // keySearch is how much of a file is searched for a key. It's above a key with all public authorities.

@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/snakepit-go/snakepit/host/userfile"
+	"github.com/snakepit-go/snakepit/internal/userfile"
 )
 
 // hostSecrets returns patterns for the private files that a folder's configuration names, since a host

@@ -1,6 +1,4 @@
 // Package checkpointtest is the contract of checkpoint.Registry as a test.
-//
-// This package is internal to Snakepit.
 package checkpointtest
 
 import (
@@ -11,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/snakepit-go/snakepit/host/driver"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 

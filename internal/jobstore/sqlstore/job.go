@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
-	"github.com/snakepit-go/snakepit/proto/names"
 )
 
 // rowOverhead is about what a job takes in the tables and indexes, beside its call and its outcome.

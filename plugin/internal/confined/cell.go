@@ -3,7 +3,7 @@ package confined
 import (
 	"slices"
 
-	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/internal/proc"
 )
 
 // runningCell has the processes of a supervised sandbox. It's empty while the interpreter has no standby, as during a

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/internal/proc"
 )
 
 const (

@@ -3,7 +3,7 @@ package confined
 import (
 	"time"
 
-	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/internal/proc"
 )
 
 // cpuMeter adds up the CPU time of processes that come and go. It follows each process by itself, since the time

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/snakepit-go/snakepit/internal/proc"
 	"github.com/snakepit-go/snakepit/internal/sandbox"
-	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
 // Level returns the level at which a worker's code is confined. It fails if that is less than the policy asks for.

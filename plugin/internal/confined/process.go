@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/internal/proc"
 )
 
 // tick is the unit of times in /proc: USER_HZ is 100.

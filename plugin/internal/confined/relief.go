@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/proc"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
-	"github.com/snakepit-go/snakepit/plugin/proc"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/snakepit-go/snakepit/plugin/proc"
+	"github.com/snakepit-go/snakepit/internal/proc"
 )
 
 func TestEachSecondOfCPUTimeCountsOnce(t *testing.T) {

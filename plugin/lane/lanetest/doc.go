@@ -1,8 +1,6 @@
-// Package lanetest (for authors of backends) is proto/LANE.md as tests: [Run] drives a worker over a lane,
+// Package lanetest is proto/LANE.md as tests: [Run] drives a worker over a lane,
 // whatever language it's written in and whichever carrier it's reached by, and checks what it answers, frame by frame
 // where that matters.
-//
-// A backend gives the engine other workers, registries or doors.
 //
 // # What a worker needs
 //
@@ -41,4 +39,6 @@
 // where the id begins with "empty".
 //
 // [Worker] is such a worker in Go.
+//
+// This package is for programs that use Snakepit.
 package lanetest

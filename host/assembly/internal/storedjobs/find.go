@@ -1,0 +1,61 @@
+package storedjobs
+
+import (
+	"context"
+
+	"github.com/snakepit-go/snakepit/host/internal/engine/callids"
+	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
+	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/identity"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+)
+
+// Find implements jobs.Stored. The request's id has its caller's prefix already.
+func (l *Layer) Find(ctx context.Context, r driver.Request) (jobs.Reader, error) {
+	store, err := l.withJobs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	op, action := calls.OpOf(&r), jobstore.Store.Get
+	if op == calls.Cancel {
+		action = l.cancelBy(jobstore.Store.Cancel)
+	}
+	job, err := action(store, ctx, r.CallID)
+	if err != nil {
+		return nil, err
+	}
+	if op.GivesState() {
+		job.Error = l.failureFor(r.Identity, job)
+		return func(context.Context, func(driver.Message) error) ([]byte, error) { return stateOf(job).Encode(), nil }, nil
+	}
+	isRefused := l.hidesResult(r.Identity, job)
+	return func(ctx context.Context, each func(driver.Message) error) ([]byte, error) {
+		f := &follower{layer: l, each: each, wantsChunks: r.Stream && !isRefused, sent: r.Skip}
+		if f.wantsChunks && job.Yields && r.Skip > 0 { // Nothing says which attempt has given the skipped chunks.
+			f.source = job.FirstRun
+		}
+		result, err := store.Await(ctx, r.CallID, func(job jobwire.Job) error { return f.see(ctx, job) })
+		switch {
+		case err != nil:
+			return nil, err
+		case isRefused:
+			return nil, callids.Undeclared()
+		}
+		return f.end(result)
+	}, nil
+}
+
+// hidesResult reports whether a job's result may have more fields than the caller with an encoded identity may read.
+func (l *Layer) hidesResult(reader string, job jobwire.Job) bool {
+	isWhole := job.Caller == "" && !job.IsDeclared
+	return isWhole && identity.Decode(reader).HasRole() && callids.DeclaresFields(l.cfg.Engine.Tools(""), job.Tool)
+}
+
+func stateOf(j jobwire.Job) jobs.State {
+	return jobs.State{
+		Phase: jobs.Phase(j.State), Tool: j.Tool, Progress: (*driver.Progress)(j.Progress), Ended: jobwire.Time(j.Ended), IsStopping: j.IsStopping,
+		Stream: j.Yields, Stored: &j,
+	}
+}

@@ -1,0 +1,92 @@
+package storedjobs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/snakepit-go/snakepit/host/internal/jobargs"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/internal/names"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// maxKnownSchemas bounds the schemas that are kept as read.
+const maxKnownSchemas = 1000
+
+// schemas keeps a submission from reading its tool's schema again.
+type schemas struct {
+	mu   sync.Mutex // guards read
+	read map[string]jobargs.Parameters
+}
+
+func (s *schemas) parametersOf(schema string) jobargs.Parameters {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p, isKnown := s.read[schema]
+	if isKnown {
+		return p
+	}
+	if s.read == nil || len(s.read) >= maxKnownSchemas {
+		s.read = map[string]jobargs.Parameters{}
+	}
+	s.read[schema] = jobargs.ParametersOf(schema)
+	return s.read[schema]
+}
+
+// Misfits names the waiting jobs that fit a pool's tools before a change, and not those after it; empty: there are none.
+// Declared schedules don't count.
+func (l *Layer) Misfits(ctx context.Context, pool string, before []driver.OfferedTool, after []driver.Tool) (string, error) {
+	var found []string
+	for _, was := range before {
+		i := slices.IndexFunc(after, func(t driver.Tool) bool { return t.Name == was.Name })
+		check := func([]byte) error { return errdefs.New(errdefs.ToolNotFound, "the tool is gone") }
+		if i >= 0 {
+			now, earlier := jobargs.ParametersOf(after[i].InputSchema), jobargs.ParametersOf(was.InputSchema)
+			if now.TakesAllOf(earlier) {
+				continue
+			}
+			check = func(args []byte) error {
+				if earlier.Check(args) != nil {
+					return nil //nolint:nilerr // The change isn't what makes it fail.
+				}
+				return now.Check(args)
+			}
+		}
+		some, err := l.misfitsOf(ctx, pool, was.Name, check)
+		if err != nil {
+			return "", err
+		}
+		found = append(found, some...)
+	}
+	if len(found) == 0 {
+		return "", nil
+	}
+	if len(found) > maxNamedJobs {
+		found = append(found[:maxNamedJobs], "and more")
+	}
+	return fmt.Sprintf("waiting jobs don't fit the new code of pool %s: %s", pool, strings.Join(found, "; ")), nil
+}
+
+// misfitsOf returns one more than is named, at most.
+func (l *Layer) misfitsOf(ctx context.Context, pool, tool string, check func(args []byte) error) (found []string, _ error) {
+	store, err := l.existing(ctx)
+	if store == nil {
+		return nil, err
+	}
+	err = store.EachWaiting(ctx, jobstore.Filter{Tool: tool}, func(job jobwire.Job, encoded []byte) bool {
+		call, err := decodeCall(encoded)
+		if err != nil || job.Pool != pool || job.ID == scheduleID(pool, tool) {
+			return true
+		}
+		if err := check(call.Call.Args); err != nil {
+			found = append(found, fmt.Sprintf("%q of %s (%s)", names.Cut(job.ID), tool, errdefs.MessageOf(err)))
+		}
+		return len(found) <= maxNamedJobs
+	})
+	return found, err
+}

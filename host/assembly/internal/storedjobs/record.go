@@ -1,0 +1,61 @@
+package storedjobs
+
+import (
+	"context"
+
+	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
+	"github.com/snakepit-go/snakepit/internal/jobwire"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
+
+// record answers jobwire.Read with what the caller would get of the job's calls.
+func (l *Layer) record(ctx context.Context, r request) (jobwire.Record, error) {
+	store, err := l.withJobs(ctx)
+	if err != nil {
+		return jobwire.Record{}, err
+	}
+	record, err := store.Read(ctx, r.id(r.ID))
+	if err != nil {
+		return record, err
+	}
+	call, err := decodeCall(record.Args)
+	record.Args = call.Call.Args
+	if getsOnlyPublicTexts(r.identity) && !call.IsCallers {
+		record.Args = nil
+	}
+	if l.hidesResult(r.identity, record.Job) {
+		record.Result = nil
+	}
+	for i := range record.Attempts {
+		attempt, asThen := &record.Attempts[i], record.Job
+		asThen.Error = attempt.Error
+		attempt.Error = l.failureFor(r.identity, asThen)
+		if getsOnlyPublicTexts(r.identity) {
+			attempt.Traceback = ""
+		}
+	}
+	for i, id := range record.Needs {
+		record.Needs[i] = r.known(id)
+	}
+	record.Job = l.view(r.caller, record.Job)
+	return record, err
+}
+
+// needed answers jobwire.ReadNeeded. A call that is no job's needs nothing.
+func (l *Layer) needed(ctx context.Context, r request) (jobwire.NeededPage, error) {
+	switch {
+	case r.worker == nil:
+		return jobwire.NeededPage{}, errdefs.New(errdefs.PermissionDenied, "only a job's own tool may read the jobs that it needs in this way")
+	case !jobs.IsRunID(r.worker.call):
+		return jobwire.NeededPage{}, nil
+	}
+	store, err := l.withJobs(ctx)
+	if err != nil {
+		return jobwire.NeededPage{}, err
+	}
+	page, err := store.ReadNeeded(ctx, jobs.AttemptOf(r.worker.call), r.After)
+	for i, job := range page.Jobs {
+		page.Jobs[i].ID = r.known(job.ID)
+	}
+	return page, err
+}

@@ -1,0 +1,121 @@
+package activity
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/stacks"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
+)
+
+// maxEntries is the most errors or lines that one answer has. A search reaches the older ones.
+const maxEntries = 200
+
+// Server answers for one node.
+type Server struct {
+	snakepitv1.UnimplementedActivityServer
+
+	Journal Journal
+
+	engine atomic.Pointer[host.Host]
+}
+
+// Bind gives the server its engine. Other nodes can ask before the engine exists, and are refused.
+func (s *Server) Bind(engine *host.Host) { s.engine.Store(engine) }
+
+// Read implements snakepitv1.ActivityServer.
+func (s *Server) Read(_ context.Context, req *snakepitv1.ActivityReadRequest) (*snakepitv1.ActivityReadResponse, error) {
+	engine := s.engine.Load()
+	if engine == nil {
+		return nil, errdefs.ToStatus(errStarting())
+	}
+	resp := &snakepitv1.ActivityReadResponse{}
+	switch req.GetList() {
+	case "workers":
+		for _, w := range engine.Workers("") {
+			resp.Workers = append(resp.Workers, workerToWire(w))
+		}
+	case "tools":
+		resp.Tools = toolsOf(engine, req)
+	case "errors":
+		resp.Entries = newest(s.Journal.recentErrors(), req)
+	case "logs":
+		least := hclog.LevelFromString(req.GetLevel())
+		resp.Entries = newest(slices.DeleteFunc(s.Journal.recentLines(), func(e *entry) bool { return e.level < least }), req)
+	default:
+		return nil, errdefs.ToStatus(errdefs.New(errdefs.Unimplemented, "there is no list %q", req.GetList()))
+	}
+	return resp, nil
+}
+
+// Command implements snakepitv1.ActivityServer.
+func (s *Server) Command(ctx context.Context, req *snakepitv1.ActivityCommandRequest) (*snakepitv1.ActivityCommandResponse, error) {
+	all, err := s.run(ctx, req)
+	return &snakepitv1.ActivityCommandResponse{Stacks: all}, errdefs.ToStatus(err)
+}
+
+func (s *Server) run(ctx context.Context, req *snakepitv1.ActivityCommandRequest) ([]*snakepitv1.Stack, error) {
+	engine, id := s.engine.Load(), driver.WorkerID(req.GetWorker())
+	if engine == nil {
+		return nil, errStarting()
+	}
+	if !allows(req.GetPools(), poolOf(engine, id)) {
+		return nil, errdefs.New(errdefs.PermissionDenied, "the token is narrowed to other pools")
+	}
+	switch req.GetCommand() {
+	case "drain":
+		return nil, engine.DrainWorker(ctx, id)
+	case "kill":
+		return nil, engine.KillWorker(ctx, id)
+	case "stacks":
+		all, err := engine.Stacks(ctx, id, 0)
+		return stacks.ToWire(all).GetStacks(), err
+	}
+	return nil, errdefs.New(errdefs.Unimplemented, "there is no command %q", req.GetCommand())
+}
+
+func errStarting() error { return errdefs.New(errdefs.HostUnreachable, "the node is starting") }
+
+// allows is access.Principal.HasPool for the pools of a token that another node may have checked.
+func allows(pools []string, pool string) bool { return len(pools) == 0 || slices.Contains(pools, pool) }
+
+func poolOf(engine *host.Host, id driver.WorkerID) string {
+	for _, w := range engine.Workers("") {
+		if w.ID == id {
+			return w.Pool
+		}
+	}
+	return ""
+}
+
+func toolsOf(engine *host.Host, req *snakepitv1.ActivityReadRequest) (all []*snakepitv1.ActivityTool) {
+	for pool, tools := range engine.ToolCalls() {
+		for name, totals := range tools {
+			if allows(req.GetPools(), pool) {
+				all = append(all, toolToWire(pool, name, totals))
+			}
+		}
+	}
+	return all
+}
+
+// newest returns the last entries that fit the request's pools and search, newest first. Each field of a line
+// ends with a space, so that a search for "job=a " doesn't find job=ab.
+func newest(all []*entry, req *snakepitv1.ActivityReadRequest) (found []*snakepitv1.ActivityEntry) {
+	search := strings.ToLower(req.GetSearch())
+	fits := func(text string) bool { return strings.Contains(strings.ToLower(text), search) }
+	for _, e := range slices.Backward(all) {
+		texts := []string{e.Pool, e.Worker, e.Tool, e.Session, e.Call, e.reason, e.message, e.detail + " "}
+		if len(found) < maxEntries && allows(req.GetPools(), e.Pool) && slices.ContainsFunc(texts, fits) {
+			found = append(found, entryToWire(e))
+		}
+	}
+	return found
+}

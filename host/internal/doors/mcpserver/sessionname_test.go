@@ -1,0 +1,76 @@
+package mcpserver_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/snakepit-go/snakepit/internal/driver"
+)
+
+// newSession asks for a session in a call of a tool, and returns its name.
+func (c client) newSession(tool string) string {
+	name, _ := c.call(tool, `{"snakepit_session": "new"}`).Meta["snakepit/session"].(string)
+	return name
+}
+
+func inSession(name string) string { return `{"snakepit_session": "` + name + `"}` }
+
+func TestHostNamesEachNewSessionAndRefusesOtherNames(t *testing.T) {
+	t.Parallel()
+	inEachWay(t, func(w way) {
+		t, c := w.t, w.connect()
+		first := c.call("echo", inSession("new"))
+		name := strings.TrimPrefix(string(w.host.lastRequest().Session), "agent/")
+		if first.IsError || !strings.Contains(asJSON(t, first.Content), name) || !strings.Contains(asJSON(t, first.StructuredContent), name) {
+			t.Fatalf("the session is %q, and the model gets %s", name, asJSON(t, first))
+		}
+		if other := c.newSession("echo"); other == name || len(other) != len(name) {
+			t.Errorf("two sessions are %q and %q", name, other)
+		}
+		later := c.call("echo", inSession(name))
+		if later.IsError || strings.Contains(asJSON(t, later), name) {
+			t.Errorf("a later call gets %s", asJSON(t, later))
+		}
+		for _, madeUp := range []string{"session1", "mcp-", "mcp-" + strings.Repeat("a", 26), name[:4] + "0" + name[5:], name + "@mcp:ml", "agent/" + name} {
+			if got := c.call("echo", inSession(madeUp)); !got.IsError || !strings.Contains(textOf(got), `pass "new"`) {
+				t.Errorf("%s gives %s", madeUp, asJSON(t, got))
+			}
+		}
+		if ranIn := string(w.host.lastRequest().Session); !strings.HasSuffix(ranIn, name) {
+			t.Errorf("the last call has run in %s", ranIn)
+		}
+	})
+}
+
+func TestFailedCallNamesItsNewSessionAndEveryHostKnowsThatName(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		first, second := newHost(), newHost()
+		first.offer(offered("ml", "fail"))
+		name := newEndpoint(t, first).connect(caller("agent"), stateless).newSession("fail")
+		got := newEndpoint(t, second).connect(caller("agent"), stateless).call("echo", inSession(name))
+		if got.IsError || name == "" || second.lastRequest().Session != driver.SessionID("agent/"+name) {
+			t.Errorf("%q gives %s", name, asJSON(t, got))
+		}
+	})
+}
+
+func TestCallThatMayLackASessionIsToldHowToGetOne(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const advice = `"snakepit_session": "new"`
+		h := newHost()
+		h.offer(offered("ml", "fail"), offered("ml", "reads_session"), offered("ml", "pass_on"))
+		c := newEndpoint(t, h).connect(caller("agent"), stateless)
+		name := c.newSession("fail")
+		for tool, mayLack := range map[string]bool{"fail": true, "reads_session": true, "pass_on": false} {
+			if got := textOf(c.call(tool, "{}")); strings.Contains(got, advice) != mayLack {
+				t.Errorf("%s without a session: %s", tool, got)
+			}
+			if got := textOf(c.call(tool, inSession(name))); strings.Contains(got, advice) {
+				t.Errorf("%s in a session: %s", tool, got)
+			}
+		}
+	})
+}

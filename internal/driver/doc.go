@@ -1,0 +1,18 @@
+// Package driver holds the contracts between the engine and the packages that
+// implement it: [Launcher] and [Worker] start and run worker processes, [Registry] keeps the record of sessions,
+// [Peers] reaches other nodes. It stands to package host as database/sql/driver stands to database/sql.
+//
+// Abilities that not every implementation has are interfaces of their own, such as
+// [Killer] and [OwnerRegistry]. The engine finds them by type assertion.
+// [MemoryRegistry] is the registry of a host that keeps nothing on disk.
+//
+// # Concurrency
+//
+// Every method of these interfaces may be called from any number of goroutines,
+// except where its comment says otherwise.
+//
+// # Errors
+//
+// Errors are *errdefs.Error values. Each method lists the reasons that the engine
+// acts on.
+package driver
