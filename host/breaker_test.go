@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
-	"github.com/snakepit-go/snakepit/host/internal/engine/breaker"
+	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/driver/drivertest"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
@@ -18,7 +18,7 @@ import (
 
 // fuse is a pool whose breaker opens after three crashes, for ten seconds.
 func fuse(c *host.Config, _ *drivertest.Launcher) {
-	c.Pools[0].Breaker = breaker.Config{Threshold: 3, Reset: 10 * time.Second}
+	c.Pools[0].Breaker = pool.Breaker{Threshold: 3, Reset: 10 * time.Second}
 	c.Pools[0].QueueTimeout = time.Minute
 }
 

@@ -9,7 +9,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/snakepit-go/snakepit/host"
-	"github.com/snakepit-go/snakepit/host/internal/engine/breaker"
 	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/driver/drivertest"
@@ -54,7 +53,7 @@ func newChanges(t *testing.T, rt *rapid.T) *changes {
 func (c *changes) config() pool.Config {
 	p := pool.Config{
 		Name: "ml", Command: driver.Command{Path: "fake"}, Size: c.size,
-		QueueTimeout: time.Hour, Recycle: pool.Recycle{MaxCalls: c.recycle}, Breaker: breaker.Config{Threshold: -1},
+		QueueTimeout: time.Hour, Recycle: pool.Recycle{MaxCalls: c.recycle}, Breaker: pool.Breaker{Threshold: -1},
 	}
 	if c.scaled {
 		p.Scale = pool.Scale{Max: c.size, IdleAfter: 2 * time.Second}

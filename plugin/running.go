@@ -7,7 +7,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/driver"
-	"github.com/snakepit-go/snakepit/plugin/invocation"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -30,7 +29,7 @@ func (r *running) Recv(ctx context.Context) (driver.Message, error) {
 	if err != nil {
 		return driver.Message{}, r.diagnose(ctx, r.explain(ctx, err))
 	}
-	return invocation.Message(m), nil
+	return lane.MessageOf(m), nil
 }
 
 // explain makes the caller's error, as worker.explain does. It also tells a stop from a cancel: a
@@ -92,7 +91,7 @@ func (w *worker) serve(tools driver.ToolServer) func(context.Context, *lane.Inbo
 			return
 		}
 		w.noteTool(in.Request().Tool)
-		result, err := tools.ServeTool(ctx, w.id, invocation.Of(in.Request()))
+		result, err := tools.ServeTool(ctx, w.id, lane.InvocationOf(in.Request()))
 		in.End(result, err)
 	}
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/snakepit-go/snakepit/internal/shim"
 	"github.com/snakepit-go/snakepit/internal/workerdir"
 	"github.com/snakepit-go/snakepit/plugin/internal/confined"
-	"github.com/snakepit-go/snakepit/plugin/invocation"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -128,7 +127,7 @@ func (w *worker) Err() error {
 
 // Start implements driver.Worker.
 func (w *worker) Start(ctx context.Context, inv driver.Invocation) (driver.Run, error) {
-	req := invocation.Request(inv, time.Now())
+	req := lane.RequestOf(inv, time.Now())
 	w.noteTool(inv.Tool)
 	if inv.Session != "" && !inv.Local && w.mark != nil {
 		if !w.mark.Enter() {

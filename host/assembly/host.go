@@ -20,7 +20,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/assembly/internal/telemetry"
 	"github.com/snakepit-go/snakepit/host/internal/doors/activity"
 	"github.com/snakepit-go/snakepit/host/internal/doors/inprocess"
-	"github.com/snakepit-go/snakepit/host/internal/doors/probes"
 	"github.com/snakepit-go/snakepit/host/internal/doors/socket"
 	"github.com/snakepit-go/snakepit/host/internal/doors/upgrade"
 	"github.com/snakepit-go/snakepit/host/internal/doors/web"
@@ -64,8 +63,8 @@ type Host struct {
 	bucket atomic.Pointer[bucket.Writer] // nil: the host can write to no bucket, or is starting
 
 	telemetry *telemetry.Hub
-	web       *web.Server    // nil: no HTTP listener
-	probes    *probes.Server // nil: no listener for health checks
+	web       *web.Server   // nil: no HTTP listener
+	probes    *probesServer // nil: no listener for health checks
 	http      httpUpgrade
 	activity  activity.Server
 	tokens    hostTokens
@@ -118,7 +117,7 @@ func Start(ctx context.Context, cfg Config) (*Host, error) {
 }
 
 // start is the part of Start that may take long, and during which the host is live and not ready.
-func start(ctx context.Context, cfg Config, set settings, health *probes.Server) (*Host, error) {
+func start(ctx context.Context, cfg Config, set settings, health *probesServer) (*Host, error) {
 	h, err := prepare(ctx, cfg, set)
 	if err != nil {
 		return nil, err

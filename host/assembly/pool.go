@@ -10,7 +10,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/adapters/exec"
 	"github.com/snakepit-go/snakepit/adapters/python"
-	"github.com/snakepit-go/snakepit/host/internal/engine/breaker"
 	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/config"
@@ -38,7 +37,7 @@ func withWorkers(p config.Pool, cmd driver.Command, settings driver.WorkerSettin
 		},
 		Retry:     pool.Retry{Attempts: k.RetryMaxAttempts, Backoff: k.RetryBackoff, MaxDelay: k.RetryMaxDelay, Jitter: orNone(k.RetryJitter)},
 		Barrier:   barrier(k),
-		Breaker:   breaker.Config{Threshold: k.BreakerThreshold, Reset: k.BreakerReset, Probes: k.BreakerProbes},
+		Breaker:   pool.Breaker{Threshold: k.BreakerThreshold, Reset: k.BreakerReset, Probes: k.BreakerProbes},
 		Heartbeat: heartbeat(k),
 		Memory: checkpoint.Settings{
 			Sync: k.SessionDurability == "sync", LocalAsync: p.Origin("session_durability").IsDefault(), Interval: k.CheckpointInterval,

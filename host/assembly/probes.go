@@ -3,7 +3,6 @@ package assembly
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/host/internal/doors/probes"
 	"github.com/snakepit-go/snakepit/host/internal/doors/upgrade"
 )
 
@@ -12,10 +11,10 @@ func (h *Host) HealthURL() string { return h.probes.URL() }
 
 // openProbes opens the port of health_listen, and takes its file out of cfg.Inherit. In an upgrade
 // the old process answers on that port until it has handed over.
-func (s *settings) openProbes(ctx context.Context, cfg *Config) (*probes.Server, error) {
+func (s *settings) openProbes(ctx context.Context, cfg *Config) (*probesServer, error) {
 	inherited, rest := upgrade.InheritProbes(cfg.Inherit)
 	cfg.Inherit = rest
-	server, err := probes.Listen(ctx, probes.Config{Address: s.loaded.HealthAddress(), Metrics: s.host.HealthMetrics}, inherited)
+	server, err := listenForProbes(ctx, probesConfig{Address: s.loaded.HealthAddress(), Metrics: s.host.HealthMetrics}, inherited)
 	if len(cfg.Inherit) == 0 {
 		server.Start()
 	}
@@ -25,7 +24,7 @@ func (s *settings) openProbes(ctx context.Context, cfg *Config) (*probes.Server,
 // attachProbes lets the engine answer the health checks.
 func (h *Host) attachProbes() {
 	if h.probes != nil {
-		h.probes.Attach(probes.Source{Health: h.readiness, Metrics: h.telemetry.Handler(), Started: h.complete})
+		h.probes.Attach(probesSource{Health: h.readiness, Metrics: h.telemetry.Handler(), Started: h.complete})
 		h.logger.Info("health checks are served", "url", h.HealthURL())
 	}
 }

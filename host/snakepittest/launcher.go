@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/driver"
-	"github.com/snakepit-go/snakepit/plugin/invocation"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/plugin/worker"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -44,7 +43,7 @@ func (l *launcher) Launch(ctx context.Context, spec driver.Spec, serve driver.To
 	process, err := worker.StartInProcess(ctx, a, lane.Config{
 		Agent: "snakepittest", Limits: lane.Limits{MaxPayload: int(spec.Settings.MaxPayload)},
 		Serve: func(ctx context.Context, in *lane.Inbound) {
-			in.End(serve.ServeTool(ctx, spec.Worker, invocation.Of(in.Request())))
+			in.End(serve.ServeTool(ctx, spec.Worker, lane.InvocationOf(in.Request())))
 		},
 	})
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/tooltypes"
-	"github.com/snakepit-go/snakepit/plugin/invocation"
 	"github.com/snakepit-go/snakepit/plugin/lane"
 	"github.com/snakepit-go/snakepit/plugin/worker"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -56,7 +55,7 @@ func toolsOf(described []*snakepitv1.Tool) (tools []driver.Tool) {
 
 // Start implements driver.Worker.
 func (w *inMemory) Start(ctx context.Context, inv driver.Invocation) (driver.Run, error) {
-	call, err := w.process.Lane.Open(ctx, invocation.Request(inv, time.Now()))
+	call, err := w.process.Lane.Open(ctx, lane.RequestOf(inv, time.Now()))
 	if err != nil {
 		return nil, err
 	}
@@ -135,5 +134,5 @@ var (
 // Recv implements driver.Running.
 func (r running) Recv(ctx context.Context) (driver.Message, error) {
 	m, err := r.Call.Recv(ctx)
-	return invocation.Message(m), err
+	return lane.MessageOf(m), err
 }

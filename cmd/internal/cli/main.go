@@ -6,8 +6,6 @@ import (
 	"os/signal"
 	"sync"
 	"syscall"
-
-	"github.com/snakepit-go/snakepit/cmd/internal/headroom"
 )
 
 // Main runs the program: it takes over the process's arguments, streams, signals and garbage
@@ -43,7 +41,7 @@ func start() int {
 	ended := make(chan struct{})
 	wg.Go(func() { relay(stop, ended, cancel, force) })
 	wg.Go(func() { hup.run(ended) })
-	wg.Go(func() { headroom.Run(ctx) })
+	wg.Go(func() { keepHeadroom(ctx) })
 	usr2 := make(chan os.Signal, 1)
 	notifyUpgrade(usr2)
 	wg.Go(func() { relayUpgrades(usr2, ended, upgrades) })

@@ -12,7 +12,6 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/cmd/internal/backend"
-	"github.com/snakepit-go/snakepit/cmd/internal/flamegraph"
 	"github.com/snakepit-go/snakepit/internal/output"
 	"github.com/snakepit-go/snakepit/internal/stacks"
 )
@@ -49,7 +48,7 @@ and writes the samples so far.`,
 }
 
 func (p *program) profile(ctx context.Context, h backend.Inspector, worker string, length time.Duration, file string) error {
-	var graph flamegraph.Graph
+	var graph flameGraph
 	sampled, err := p.sample(ctx, h, worker, length, &graph)
 	if sampled == 0 {
 		return err
@@ -68,7 +67,7 @@ func (p *program) profile(ctx context.Context, h backend.Inspector, worker strin
 }
 
 // sample asks for a second at a time, so that the worker stops sampling soon after this command ends.
-func (p *program) sample(ctx context.Context, h backend.Inspector, worker string, length time.Duration, graph *flamegraph.Graph) (done time.Duration, err error) {
+func (p *program) sample(ctx context.Context, h backend.Inspector, worker string, length time.Duration, graph *flameGraph) (done time.Duration, err error) {
 	bar := p.progressView()
 	defer bar.End()
 	for done < length {

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/cluster"
-	"github.com/snakepit-go/snakepit/host/internal/doors/relay"
 	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/fsm"
@@ -79,7 +78,7 @@ func (c *cuts) dialAround(ctx context.Context, id string, found cut) (grpc.Clien
 	if found.via != "" && !calls.WasSentBefore(ctx, found.foundAt) {
 		conn, err := c.view.Dial(ctx, found.via)
 		if err == nil {
-			return relay.Conn{Via: conn, Target: id}, nil
+			return relayConn{Via: conn, Target: id}, nil
 		}
 		if ctx.Err() != nil {
 			return nil, err
@@ -163,7 +162,7 @@ func (c *cuts) relays(ctx context.Context, via, id string) bool {
 	ctx, cancel := context.WithTimeout(ctx, c.scaled(leaderWait))
 	defer cancel()
 	conn, err := c.view.Dial(ctx, via)
-	return err == nil && relay.Conn{Via: conn, Target: id}.Probe(ctx) == nil
+	return err == nil && relayConn{Via: conn, Target: id}.Probe(ctx) == nil
 }
 
 // askLeader returns a node as the leader sees it, and reports whether it serves and has renewed its lease lately.

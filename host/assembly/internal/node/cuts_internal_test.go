@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/cluster"
-	"github.com/snakepit-go/snakepit/host/internal/doors/relay"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/members"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -118,7 +117,7 @@ func TestNodeThatIsCutOffIsDialledThroughAThirdNodeWhileOneRelays(t *testing.T) 
 			view.relays.Store(relays)
 			time.Sleep(2 * cutAfter)
 			conn, err := c.dial(calls.AboutRequestSentAt(t.Context(), time.Now()), "peer")
-			if _, isRelayed := conn.(relay.Conn); isRelayed != relays || errors.Is(err, calls.ErrCutOff) == relays {
+			if _, isRelayed := conn.(relayConn); isRelayed != relays || errors.Is(err, calls.ErrCutOff) == relays {
 				t.Errorf("a third node relays: %t; got %T and %v", relays, conn, err)
 			}
 			if _, err := c.dial(sentIntoCut, "peer"); !errors.Is(err, calls.ErrCutOff) {

@@ -14,7 +14,6 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/formation"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/takeover"
-	"github.com/snakepit-go/snakepit/host/internal/doors/relay"
 	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
 	"github.com/snakepit-go/snakepit/internal/config"
 	"github.com/snakepit-go/snakepit/internal/driver"
@@ -60,7 +59,7 @@ type Node struct {
 	enrolment    *link.Enrolment
 	certificates *certificateLock // held until Stop
 	peers        *rpc.PeerServer
-	relay        relay.Server
+	relay        relayServer
 	leaseFeed    *leaseFeed
 	events       *eventHistory
 	self         atomic.Pointer[cluster.Node] // nil until the registry is open; the port answers before that

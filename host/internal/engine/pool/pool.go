@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/singleflight"
 
-	"github.com/snakepit-go/snakepit/host/internal/engine/breaker"
 	"github.com/snakepit-go/snakepit/host/internal/engine/fairqueue"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
@@ -44,7 +43,7 @@ type Pool struct {
 	readPaths readPaths
 	arrived   atomic.Uint64 // counts the calls that have waited for any worker
 	sizing
-	breaker       *breaker.Breaker
+	breaker       *breaker
 	created       time.Time
 	queueFullTold atomic.Int64 // when EventQueueFull was last emitted, in nanoseconds since created; 0: never
 	hasHadMovers  atomic.Bool  // a call has used Ticket.AllowMoving
@@ -138,7 +137,7 @@ func New(cfg Config, host Env) *Pool {
 	}
 	p.conf.Store(&cfg)
 	p.readPaths.requests = make(chan chan<- *look)
-	p.breaker = breaker.New(cfg.Name, func() breaker.Config { return p.Config().Breaker }, p.tellBreaker)
+	p.breaker = newBreaker(cfg.Name, func() Breaker { return p.Config().Breaker }, p.tellBreaker)
 	return p
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/internal/engine/breaker"
 	"github.com/snakepit-go/snakepit/host/internal/engine/fairqueue"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/defaults"
@@ -45,7 +44,7 @@ type Config struct {
 	Recycle        Recycle
 	Retry          Retry
 	Barrier        Barrier
-	Breaker        breaker.Config
+	Breaker        Breaker
 	Heartbeat      Heartbeat
 	Memory         checkpoint.Settings
 	SessionWorkers SessionWorkers // only with Settings.PerSession

@@ -8,7 +8,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/snakepit-go/snakepit/host/internal/engine/throttle"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -19,8 +18,8 @@ type sizing struct {
 	wake       chan struct{} // holds one token when the reconciler is to look at the pool
 	requests   chan request
 	ended      chan struct{} // closed when the reconciler has ended
-	batches    *throttle.Batches
-	launchLine *throttle.Line
+	batches    *startBatches
+	launchLine *launchLine
 	reloading  chan struct{} // holds one token while a reload is under way
 
 	generation  *atomic.Uint64 // the number of reloads that have begun
@@ -35,8 +34,8 @@ func newSizing() sizing {
 		wake:       make(chan struct{}, 1),
 		requests:   make(chan request),
 		ended:      make(chan struct{}),
-		batches:    throttle.NewBatches(),
-		launchLine: throttle.NewLine(),
+		batches:    newStartBatches(),
+		launchLine: newLaunchLine(),
 		reloading:  make(chan struct{}, 1),
 
 		generation:  new(atomic.Uint64),

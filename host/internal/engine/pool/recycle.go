@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/internal/engine/throttle"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
@@ -31,7 +30,7 @@ type age struct {
 
 // recycleState is what the reconciler remembers about recycling.
 type recycleState struct {
-	backoff   throttle.Backoff
+	backoff   backoff
 	resume    time.Time // after a replacement that couldn't start
 	memoryDue time.Time // when the memory of the workers is read next
 }
@@ -132,7 +131,7 @@ func (rec *reconciler) recycleWorker(ctx context.Context, w dueWorker) {
 	rec.replace(ctx, &replacement{
 		old: w.seat, grace: w.grace, mayStay: w.why != poolstatus.RecycleMemory,
 		onTakeover: func() {
-			rec.recycling.backoff = throttle.Backoff{}
+			rec.recycling.backoff = backoff{}
 			p.recycled.Add(w.why)
 			p.event.emit(poolstatus.EventWorkerRecycled, w.id, "", string(w.why))
 			p.log.Debug("worker recycled", "worker", w.id, "because", w.why)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/internal/engine/procrecords"
-	"github.com/snakepit-go/snakepit/host/internal/engine/throttle"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -23,13 +22,13 @@ type Runtime struct {
 	launcher driver.Launcher
 	serve    driver.ToolServer
 	records  *procrecords.Records
-	launches *throttle.Limit
+	launches *launchLimit
 }
 
 // NewRuntime launches at most limit workers at once. serve answers the calls that they
 // make to the host.
 func NewRuntime(launcher driver.Launcher, serve driver.ToolServer, r *procrecords.Records, limit int) *Runtime {
-	return &Runtime{launcher: launcher, serve: serve, records: r, launches: throttle.NewLimit(limit)}
+	return &Runtime{launcher: launcher, serve: serve, records: r, launches: newLaunchLimit(limit)}
 }
 
 // seat is a place for one worker at a time. It outlives its workers.
@@ -63,7 +62,7 @@ type seat struct {
 // It returns once that worker is gone. An error says that the worker couldn't be stopped.
 func (p *Pool) keep(hostCtx, seatCtx context.Context, s *seat, rt *Runtime) error {
 	defer p.vacate(hostCtx, s)
-	var b throttle.Backoff
+	var b backoff
 	if s.reattached != nil {
 		if err := p.reattach(hostCtx, seatCtx, s, rt); err != nil {
 			return err

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/internal/engine/throttle"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -28,7 +27,7 @@ type spare struct {
 
 // spareState is what the reconciler remembers about spare workers.
 type spareState struct {
-	backoff throttle.Backoff
+	backoff backoff
 	resume  time.Time // when the next may start, after a spare worker couldn't start or has died
 }
 
@@ -225,7 +224,7 @@ func (rec *reconciler) noteSpareFaults(now time.Time) {
 		return
 	}
 	if now.Sub(rec.spares.resume) > forgetFaults {
-		rec.spares.backoff = throttle.Backoff{}
+		rec.spares.backoff = backoff{}
 	}
 	rec.spares.backoff.FailedToStart()
 	rec.spares.resume = now.Add(rec.spares.backoff.Delay())

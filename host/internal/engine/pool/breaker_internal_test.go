@@ -1,4 +1,4 @@
-package breaker_test
+package pool
 
 import (
 	"errors"
@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/snakepit-go/snakepit/host/internal/engine/breaker"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -16,17 +15,17 @@ var errCrash = errors.New("signal: segmentation fault")
 // bench is a breaker on a clock of its own, with the states that it told.
 type bench struct {
 	*testing.T
-	*breaker.Breaker
+	*breaker
 
 	now  time.Time
 	told []poolstatus.BreakerState
 }
 
-func newBench(t *testing.T, cfg breaker.Config) *bench {
+func newBench(t *testing.T, cfg Breaker) *bench {
 	t.Helper()
 	b := &bench{T: t, now: time.Unix(1e9, 0)}
 	cfg = cfg.WithDefaults()
-	b.Breaker = breaker.New("ml", func() breaker.Config { return cfg }, func(s poolstatus.BreakerState, _ string) { b.told = append(b.told, s) })
+	b.breaker = newBreaker("ml", func() Breaker { return cfg }, func(s poolstatus.BreakerState, _ string) { b.told = append(b.told, s) })
 	return b
 }
 
@@ -64,7 +63,7 @@ func (b *bench) wantTold(want ...poolstatus.BreakerState) {
 
 func TestProbesDecideWhetherAnOpenBreakerCloses(t *testing.T) {
 	t.Parallel()
-	b := newBench(t, breaker.Config{Threshold: 3, Reset: 10 * time.Second, Probes: 2})
+	b := newBench(t, Breaker{Threshold: 3, Reset: 10 * time.Second, Probes: 2})
 	b.crash(2)
 	if b.admits() != 0 || b.Quiet() {
 		t.Error("two crashes of three have opened it, or weren't counted")
@@ -87,7 +86,7 @@ func TestProbesDecideWhetherAnOpenBreakerCloses(t *testing.T) {
 
 func TestProbeThatCrashesOpensTheBreakerAgain(t *testing.T) {
 	t.Parallel()
-	b := newBench(t, breaker.Config{Threshold: 1, Reset: time.Second})
+	b := newBench(t, Breaker{Threshold: 1, Reset: time.Second})
 	b.crash(1)
 	b.now = b.now.Add(time.Second)
 	if b.admits() == 0 {
@@ -100,7 +99,7 @@ func TestProbeThatCrashesOpensTheBreakerAgain(t *testing.T) {
 
 func TestProbeThatTakesLongerThanResetLetsAnotherThrough(t *testing.T) {
 	t.Parallel()
-	b := newBench(t, breaker.Config{Threshold: 1, Reset: time.Second})
+	b := newBench(t, Breaker{Threshold: 1, Reset: time.Second})
 	b.crash(1)
 	b.now = b.now.Add(time.Second)
 	slow := b.admits()
@@ -114,7 +113,7 @@ func TestProbeThatTakesLongerThanResetLetsAnotherThrough(t *testing.T) {
 
 func TestKillsThatComeTogetherAreOneFailure(t *testing.T) {
 	t.Parallel()
-	b := newBench(t, breaker.Config{Threshold: 2})
+	b := newBench(t, Breaker{Threshold: 2})
 	for range 5 {
 		b.Crashed(b.now, errCrash, true)
 		b.now = b.now.Add(20 * time.Millisecond)
@@ -129,7 +128,7 @@ func TestKillsThatComeTogetherAreOneFailure(t *testing.T) {
 
 func TestStartThatSucceedsTakesBackThoseThatFailed(t *testing.T) {
 	t.Parallel()
-	b := newBench(t, breaker.Config{Threshold: 2})
+	b := newBench(t, Breaker{Threshold: 2})
 	b.StartFailed(b.now, errCrash)
 	b.StartFailed(b.now, errCrash)
 	b.wantTold(poolstatus.BreakerOpen)
@@ -144,7 +143,7 @@ func TestStartThatSucceedsTakesBackThoseThatFailed(t *testing.T) {
 
 func TestNegativeThresholdMeansNoBreaker(t *testing.T) {
 	t.Parallel()
-	b := newBench(t, breaker.Config{Threshold: -1})
+	b := newBench(t, Breaker{Threshold: -1})
 	b.crash(100)
 	b.admits()
 	b.wantTold()
@@ -152,7 +151,7 @@ func TestNegativeThresholdMeansNoBreaker(t *testing.T) {
 
 func TestCallThatIsNoProbeIsRefusedOnceTheBreakerHasOpened(t *testing.T) {
 	t.Parallel()
-	b := newBench(t, breaker.Config{Threshold: 1})
+	b := newBench(t, Breaker{Threshold: 1})
 	admitted := b.admits()
 	b.crash(1)
 	if err := b.Refuses(b.now, admitted); errdefs.ReasonOf(err) != errdefs.CircuitOpen {

@@ -1,4 +1,4 @@
-package breaker
+package pool
 
 import (
 	"sync"
@@ -17,10 +17,14 @@ const (
 	probeRetry = time.Second
 )
 
-// Breaker is the circuit breaker of one pool.
-type Breaker struct {
+// breaker is the circuit breaker of one pool. It counts crashes, hangs and failed starts, which mostly aren't the outcome
+// of a call. A tool's error isn't a failure, since its worker has answered. Libraries such as gobreaker count the outcome of
+// each call under a mutex; here a call reads one atomic flag while nothing is wrong.
+//
+// It's safe for concurrent use, and has no goroutine, timer or clock of its own.
+type breaker struct {
 	pool   string
-	config func() Config // its result may change at any time
+	config func() Breaker // its result may change at any time
 	tell   func(poolstatus.BreakerState, string)
 
 	quiet atomic.Bool // closed, with no failure since the last success
@@ -38,21 +42,21 @@ type Breaker struct {
 	passed   int       // probes that ended well
 }
 
-// New makes a closed breaker for the pool of that name. The breaker calls tell at each change of state, with
+// newBreaker makes a closed breaker for the pool of that name. The breaker calls tell at each change of state, with
 // a reason. tell must not block.
-func New(pool string, config func() Config, tell func(s poolstatus.BreakerState, why string)) *Breaker {
-	b := &Breaker{pool: pool, config: config, tell: tell, state: poolstatus.BreakerClosed}
+func newBreaker(pool string, config func() Breaker, tell func(s poolstatus.BreakerState, why string)) *breaker {
+	b := &breaker{pool: pool, config: config, tell: tell, state: poolstatus.BreakerClosed}
 	b.quiet.Store(true)
 	return b
 }
 
 // Quiet reports whether the breaker is closed and has counted no failure since the last
 // success: then Succeeded changes nothing.
-func (b *Breaker) Quiet() bool { return b.quiet.Load() }
+func (b *breaker) Quiet() bool { return b.quiet.Load() }
 
 // Admit lets a call through or fails with circuit_open. A probe other than zero marks the
 // call as a probe, which must end in GiveBack or Succeeded.
-func (b *Breaker) Admit(now time.Time) (probe uint64, err error) {
+func (b *breaker) Admit(now time.Time) (probe uint64, err error) {
 	if !b.shut.Load() {
 		return 0, nil
 	}
@@ -63,7 +67,7 @@ func (b *Breaker) Admit(now time.Time) (probe uint64, err error) {
 	return probe, err
 }
 
-func (b *Breaker) admitSlowly(now time.Time) (probe uint64, first bool, err error) {
+func (b *breaker) admitSlowly(now time.Time) (probe uint64, first bool, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	conf := b.config()
@@ -90,7 +94,7 @@ func (b *Breaker) admitSlowly(now time.Time) (probe uint64, first bool, err erro
 	return b.round, first, nil
 }
 
-func (b *Breaker) refusal(left time.Duration) error {
+func (b *breaker) refusal(left time.Duration) error {
 	e := errdefs.Wrap(errdefs.CircuitOpen, b.newest, "pool %s refuses calls, since a worker crashed, hung or couldn't start %d times in a row", b.pool, b.failures)
 	e.RetryAfter = left
 	e.Hint = "try again in " + left.Round(time.Millisecond).String()
@@ -99,7 +103,7 @@ func (b *Breaker) refusal(left time.Duration) error {
 
 // Refuses fails with circuit_open when the breaker has opened after Admit let a call
 // through. A probe is never refused.
-func (b *Breaker) Refuses(now time.Time, probe uint64) error {
+func (b *breaker) Refuses(now time.Time, probe uint64) error {
 	if probe != 0 || !b.shut.Load() {
 		return nil
 	}
@@ -113,7 +117,7 @@ func (b *Breaker) Refuses(now time.Time, probe uint64) error {
 
 // GiveBack ends a probe that says nothing about the workers, and so makes room for another probe. It does
 // nothing if probe is zero, which marks a call that wasn't a probe.
-func (b *Breaker) GiveBack(probe uint64) {
+func (b *breaker) GiveBack(probe uint64) {
 	if probe == 0 {
 		return
 	}
@@ -125,7 +129,7 @@ func (b *Breaker) GiveBack(probe uint64) {
 }
 
 // Succeeded notes that a worker has answered a call. An error of the tool counts as an answer.
-func (b *Breaker) Succeeded(probe uint64) {
+func (b *breaker) Succeeded(probe uint64) {
 	if b.quiet.Load() {
 		return
 	}
@@ -137,7 +141,7 @@ func (b *Breaker) Succeeded(probe uint64) {
 	}
 }
 
-func (b *Breaker) succeededLocked(probe uint64) (closed bool) {
+func (b *breaker) succeededLocked(probe uint64) (closed bool) {
 	switch {
 	case b.state == poolstatus.BreakerClosed:
 		b.forget()
@@ -155,14 +159,14 @@ func (b *Breaker) succeededLocked(probe uint64) (closed bool) {
 }
 
 // forget forgets all failures.
-func (b *Breaker) forget() {
+func (b *breaker) forget() {
 	b.failures, b.starts, b.newest = 0, 0, nil
 	b.quiet.Store(true)
 }
 
 // Crashed counts a worker that crashed or hung. killed says that the worker ended by a SIGKILL that the host
 // didn't send.
-func (b *Breaker) Crashed(now time.Time, why error, killed bool) {
+func (b *breaker) Crashed(now time.Time, why error, killed bool) {
 	b.mu.Lock()
 	if killed && now.Sub(b.lastKill) < oneKill {
 		b.mu.Unlock()
@@ -179,7 +183,7 @@ func (b *Breaker) Crashed(now time.Time, why error, killed bool) {
 }
 
 // StartFailed counts a worker that couldn't start.
-func (b *Breaker) StartFailed(now time.Time, why error) {
+func (b *breaker) StartFailed(now time.Time, why error) {
 	b.mu.Lock()
 	opened := b.fail(now, why, ofAStart)
 	b.mu.Unlock()
@@ -194,7 +198,7 @@ const (
 	ofARunningWorker = false
 )
 
-func (b *Breaker) fail(now time.Time, why error, start bool) (opened bool) {
+func (b *breaker) fail(now time.Time, why error, start bool) (opened bool) {
 	b.quiet.Store(false)
 	b.failures++
 	b.newest = why
@@ -214,7 +218,7 @@ func (b *Breaker) fail(now time.Time, why error, start bool) (opened bool) {
 
 // Started notes that a worker could start. The starts that failed before don't count any
 // more, which may close the breaker.
-func (b *Breaker) Started() {
+func (b *breaker) Started() {
 	if b.quiet.Load() {
 		return
 	}
@@ -226,7 +230,7 @@ func (b *Breaker) Started() {
 	}
 }
 
-func (b *Breaker) startedLocked() (closed bool) {
+func (b *breaker) startedLocked() (closed bool) {
 	b.failures -= b.starts
 	b.starts = 0
 	closed = b.state == poolstatus.BreakerOpen && b.failures < b.config().Threshold
@@ -241,7 +245,7 @@ func (b *Breaker) startedLocked() (closed bool) {
 }
 
 // Reset closes the breaker, since the workers that have failed had another configuration.
-func (b *Breaker) Reset() {
+func (b *breaker) Reset() {
 	b.mu.Lock()
 	wasShut := b.shut.Swap(false)
 	b.state = poolstatus.BreakerClosed
@@ -253,7 +257,7 @@ func (b *Breaker) Reset() {
 }
 
 // Status is the breaker's state now.
-func (b *Breaker) Status() poolstatus.Breaker {
+func (b *breaker) Status() poolstatus.Breaker {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := poolstatus.Breaker{State: b.state, Failures: b.failures}

@@ -1,4 +1,4 @@
-package throttle
+package pool
 
 import (
 	"math/rand/v2"
@@ -13,31 +13,31 @@ const (
 	maxFailures  = 16
 )
 
-// Backoff is how long a seat stays empty after a failure. The first death costs 10 ms; each
+// backoff is how long a seat stays empty after a failure. The first death costs 10 ms; each
 // further one doubles that, up to 10 s. Every 10 s that a worker lived halve the number of
 // failures that count, and a call that ended well on it clears them all. The first failed start
 // costs a sixth of a second, since each attempt costs a whole start.
-type Backoff struct {
+type backoff struct {
 	failures int
 }
 
 // Died counts the death of a worker that had lived so long.
-func (b *Backoff) Died(lived time.Duration) {
+func (b *backoff) Died(lived time.Duration) {
 	b.failures >>= min(lived/backoffDecay, maxFailures)
 	b.add(1)
 }
 
 // Served notes the death of a worker on which a call had ended well: the next worker starts at once.
-func (b *Backoff) Served() { b.failures = 0 }
+func (b *backoff) Served() { b.failures = 0 }
 
 // FailedToStart counts a start that failed.
-func (b *Backoff) FailedToStart() { b.add(startWeight) }
+func (b *backoff) FailedToStart() { b.add(startWeight) }
 
-func (b *Backoff) add(n int) { b.failures = min(b.failures+n, maxFailures) }
+func (b *backoff) add(n int) { b.failures = min(b.failures+n, maxFailures) }
 
 // Delay is how long to wait now: a random time between half of the delay and the whole, so
 // that workers that died together don't start together.
-func (b *Backoff) Delay() time.Duration {
+func (b *backoff) Delay() time.Duration {
 	if b.failures == 0 {
 		return 0
 	}

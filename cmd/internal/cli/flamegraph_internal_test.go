@@ -1,4 +1,4 @@
-package flamegraph_test
+package cli
 
 import (
 	"encoding/xml"
@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/snakepit-go/snakepit/cmd/internal/flamegraph"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -27,7 +26,7 @@ type rect struct {
 	Width float64 `xml:"width,attr"`
 }
 
-func draw(t *testing.T, g *flamegraph.Graph, title string) (p picture) {
+func draw(t *testing.T, g *flameGraph, title string) (p picture) {
 	t.Helper()
 	if err := xml.Unmarshal(g.SVG(title), &p); err != nil {
 		t.Fatal(err)
@@ -44,7 +43,7 @@ func stack(functions ...string) (frames []errdefs.Frame) {
 
 func TestBoxesAreAsWideAsTheirTimeAndLieBelowTheirCallers(t *testing.T) {
 	t.Parallel()
-	var g flamegraph.Graph
+	var g flameGraph
 	g.Add(stack("main", "save"), time.Second)
 	g.Add(stack("main", "load"), time.Second)
 	g.Add(stack("main", "load"), time.Second)
@@ -62,7 +61,7 @@ func TestBoxesAreAsWideAsTheirTimeAndLieBelowTheirCallers(t *testing.T) {
 
 func TestNamesStayText(t *testing.T) {
 	t.Parallel()
-	var g flamegraph.Graph
+	var g flameGraph
 	g.Add(stack("<module>"), time.Second)
 	if got := draw(t, &g, "</text> & more"); got.Title != "</text> & more" || got.Boxes[0].Title != "<module> (a.py:1): 1s, 100.0 %" {
 		t.Errorf("got %+v", got)
@@ -71,14 +70,14 @@ func TestNamesStayText(t *testing.T) {
 
 func TestEmptyProfileIsAPictureWithoutBoxes(t *testing.T) {
 	t.Parallel()
-	if got := draw(t, &flamegraph.Graph{}, "idle"); got.Title != "idle" || len(got.Boxes) > 0 {
+	if got := draw(t, &flameGraph{}, "idle"); got.Title != "idle" || len(got.Boxes) > 0 {
 		t.Errorf("got %+v", got)
 	}
 }
 
 func TestNamesDriveNoTerminal(t *testing.T) {
 	t.Parallel()
-	var g flamegraph.Graph
+	var g flameGraph
 	g.Add(stack("a\u009bb\nc"), time.Second)
 	if got := draw(t, &g, "d\u009be"); got.Title != "d e" || got.Boxes[0].Title != "a b c (a.py:1): 1s, 100.0 %" {
 		t.Errorf("got %+v", got)

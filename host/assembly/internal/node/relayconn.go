@@ -1,4 +1,4 @@
-package relay
+package node
 
 import (
 	"context"
@@ -18,25 +18,25 @@ const (
 	methodKey = "snakepit-relay-method" // empty: the sender only asks whether the target can be reached
 )
 
-// Conn is the connection to the node with the id Target, through the node at the other end of Via.
-type Conn struct {
+// relayConn is the connection to the node with the id Target, through the node at the other end of Via.
+type relayConn struct {
 	Via    grpc.ClientConnInterface
 	Target string
 }
 
 // Probe fails unless the third node relays, and reaches the target.
-func (c Conn) Probe(ctx context.Context) error {
+func (c relayConn) Probe(ctx context.Context) error {
 	return c.Invoke(ctx, "", &emptypb.Empty{}, &emptypb.Empty{})
 }
 
 // NewStream implements grpc.ClientConnInterface.
-func (c Conn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+func (c relayConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
 	ctx = metadata.AppendToOutgoingContext(ctx, targetKey, c.Target, methodKey, method)
 	return c.Via.NewStream(ctx, desc, "/"+service+"/"+streamName, opts...)
 }
 
 // Invoke implements grpc.ClientConnInterface.
-func (c Conn) Invoke(ctx context.Context, method string, request, response any, opts ...grpc.CallOption) error {
+func (c relayConn) Invoke(ctx context.Context, method string, request, response any, opts ...grpc.CallOption) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s, err := c.NewStream(ctx, &grpc.StreamDesc{}, method, opts...)

@@ -1,18 +1,16 @@
-package throttle_test
+package pool
 
 import (
 	"context"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/snakepit-go/snakepit/host/internal/engine/throttle"
 )
 
 func TestNextBatchBeginsADelayAfterTheLastStartOfTheOneBefore(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b, begun := throttle.NewBatches(), time.Now()
+		b, begun := newStartBatches(), time.Now()
 		size := func() (int, time.Duration) { return 2, 3 * time.Second }
 		starts := make(chan time.Duration, 5)
 		for i := range 5 {
@@ -38,7 +36,7 @@ func TestNextBatchBeginsADelayAfterTheLastStartOfTheOneBefore(t *testing.T) {
 func TestStartThatIsGivenUpLeavesItsBatch(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		b := throttle.NewBatches()
+		b := newStartBatches()
 		size := func() (int, time.Duration) { return 1, 0 }
 		if err := b.Enter(t.Context(), size); err != nil {
 			t.Fatal(err)

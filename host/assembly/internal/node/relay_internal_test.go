@@ -1,4 +1,4 @@
-package relay_test
+package node
 
 import (
 	"bytes"
@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
-	"github.com/snakepit-go/snakepit/host/internal/doors/relay"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -68,11 +67,11 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func throughThirdNode(t *testing.T) (relay.Conn, owner, *grpc.Server) {
+func throughThirdNode(t *testing.T) (relayConn, owner, *grpc.Server) {
 	t.Helper()
 	o := owner{ended: make(chan error, 1)}
 	server, direct := serve(t, func(r grpc.ServiceRegistrar) { snakepitv1.RegisterPeerServer(r, o) })
-	third := &relay.Server{Dial: func(_ context.Context, node string) (grpc.ClientConnInterface, error) {
+	third := &relayServer{Dial: func(_ context.Context, node string) (grpc.ClientConnInterface, error) {
 		if node != "owner" {
 			return nil, errors.New("no answer")
 		}
@@ -80,10 +79,10 @@ func throughThirdNode(t *testing.T) (relay.Conn, owner, *grpc.Server) {
 	}}
 	t.Cleanup(third.Wait)
 	_, via := serve(t, third.Register)
-	return relay.Conn{Via: via, Target: "owner"}, o, server
+	return relayConn{Via: via, Target: "owner"}, o, server
 }
 
-func openCall(ctx context.Context, t *testing.T, c relay.Conn) snakepitv1.Peer_OpenClient {
+func openCall(ctx context.Context, t *testing.T, c relayConn) snakepitv1.Peer_OpenClient {
 	t.Helper()
 	s, err := snakepitv1.NewPeerClient(c).Open(ctx)
 	must(t, err)

@@ -1,4 +1,4 @@
-package throttle
+package pool
 
 import (
 	"context"
@@ -7,34 +7,34 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/engine/fairqueue"
 )
 
-// Limit bounds how many workers start at once on a host. Pools that wait take turns, so
+// launchLimit bounds how many workers start at once on a host. Pools that wait take turns, so
 // that a pool whose workers never start costs another pool the time of one start at most.
-type Limit struct {
+type launchLimit struct {
 	limit int
 
-	mu      sync.Mutex // guards all below, and every Line, for memory only
+	mu      sync.Mutex // guards all below, and every launchLine, for memory only
 	running int
-	lines   fairqueue.Fifo[*Line] // the lines in which a start waits; the head is next
+	lines   fairqueue.Fifo[*launchLine] // the lines in which a start waits; the head is next
 }
 
-// NewLimit allows that many starts at once.
-func NewLimit(starts int) *Limit { return &Limit{limit: starts} }
+// newLaunchLimit allows that many starts at once.
+func newLaunchLimit(starts int) *launchLimit { return &launchLimit{limit: starts} }
 
-// Line is where the starts of one pool wait, in order of arrival.
-type Line struct {
-	place   fairqueue.Link[*Line]
+// launchLine is where the starts of one pool wait, in order of arrival.
+type launchLine struct {
+	place   fairqueue.Link[*launchLine]
 	waiting fairqueue.Fifo[chan struct{}] // each closed when its turn has come
 }
 
-// NewLine makes an empty line.
-func NewLine() *Line {
-	l := &Line{}
+// newLaunchLine makes an empty line.
+func newLaunchLine() *launchLine {
+	l := &launchLine{}
 	l.place.Value = l
 	return l
 }
 
 // Enter waits in l until a worker may start, or fails with ctx's error. Leave ends the start.
-func (s *Limit) Enter(ctx context.Context, l *Line) error {
+func (s *launchLimit) Enter(ctx context.Context, l *launchLine) error {
 	w := s.arrive(l)
 	if w == nil {
 		return nil
@@ -49,7 +49,7 @@ func (s *Limit) Enter(ctx context.Context, l *Line) error {
 }
 
 // arrive begins a start and returns nil, or queues the start and returns its place in l.
-func (s *Limit) arrive(l *Line) *fairqueue.Link[chan struct{}] {
+func (s *launchLimit) arrive(l *launchLine) *fairqueue.Link[chan struct{}] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.running < s.limit {
@@ -65,7 +65,7 @@ func (s *Limit) arrive(l *Line) *fairqueue.Link[chan struct{}] {
 }
 
 // giveUp takes w out of its line. If w's turn came in the same moment, the next start gets the turn.
-func (s *Limit) giveUp(l *Line, w *fairqueue.Link[chan struct{}]) {
+func (s *launchLimit) giveUp(l *launchLine, w *fairqueue.Link[chan struct{}]) {
 	s.mu.Lock()
 	waited := l.waiting.Remove(w)
 	if l.waiting.Len() == 0 {
@@ -78,7 +78,7 @@ func (s *Limit) giveUp(l *Line, w *fairqueue.Link[chan struct{}]) {
 }
 
 // Leave ends a start, and lets the next start begin.
-func (s *Limit) Leave() {
+func (s *launchLimit) Leave() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	next := s.lines.Pop()

@@ -1,4 +1,4 @@
-package headroom
+package cli
 
 import (
 	"context"
@@ -19,9 +19,13 @@ const (
 	smallestHeap = 4 << 20
 )
 
-// Run adjusts the garbage collector until ctx ends. It returns at once if the environment has GOGC or
+// keepHeadroom adjusts the garbage collector until ctx ends. It returns at once if the environment has GOGC or
 // GOMEMLIMIT.
-func Run(ctx context.Context) {
+//
+// Go collects when the heap has doubled. A host's live heap is a few megabytes, so under load it would collect several times
+// for one large call. While collections follow each other closely, the heap may grow by 32 MiB between them. The collector's
+// settings belong to the whole process, so an embedded host leaves them alone.
+func keepHeadroom(ctx context.Context) {
 	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}

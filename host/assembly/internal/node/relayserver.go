@@ -1,4 +1,4 @@
-package relay
+package node
 
 import (
 	"context"
@@ -15,8 +15,11 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// Server passes on the requests of other nodes.
-type Server struct {
+// relayServer passes a node's requests on to a node that it can't reach. The sender opens the stream /snakepit.v1.Relay/Pass,
+// whose metadata names the target and the method. Messages and the final status pass as they are, so a broken connection on
+// either leg looks like that of a direct request. The server uses only its direct connection, so no request goes round, and
+// it never repeats a request.
+type relayServer struct {
 	// Dial returns the direct connection to a node.
 	Dial func(ctx context.Context, node string) (grpc.ClientConnInterface, error)
 
@@ -24,7 +27,7 @@ type Server struct {
 }
 
 // Register adds the service to a node's gRPC server.
-func (s *Server) Register(r grpc.ServiceRegistrar) {
+func (s *relayServer) Register(r grpc.ServiceRegistrar) {
 	pass := func(_ any, from grpc.ServerStream) error { return s.pass(from) }
 	r.RegisterService(&grpc.ServiceDesc{
 		ServiceName: service, HandlerType: (*any)(nil),
@@ -33,11 +36,11 @@ func (s *Server) Register(r grpc.ServiceRegistrar) {
 }
 
 // Wait returns once the last goroutine has ended. The gRPC server must have stopped before.
-func (s *Server) Wait() { s.readers.Wait() }
+func (s *relayServer) Wait() { s.readers.Wait() }
 
 // pass returns an error of errdefs only before it has sent anything. The sender takes any other for a request
 // that may have run.
-func (s *Server) pass(from grpc.ServerStream) error {
+func (s *relayServer) pass(from grpc.ServerStream) error {
 	ctx, cancel := context.WithCancel(from.Context())
 	defer cancel()
 	target, method := valueOf(ctx, targetKey), valueOf(ctx, methodKey)

@@ -1,4 +1,4 @@
-package headroom
+package cli
 
 import (
 	"context"
@@ -82,7 +82,7 @@ func TestEnvironmentOverridesTheRoom(t *testing.T) {
 			t.Setenv(name, value)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			Run(ctx)
+			keepHeadroom(ctx)
 			if ctx.Err() != nil {
 				t.Error("Run has adjusted the collector until its context ended")
 			}

@@ -1,4 +1,4 @@
-package throttle
+package pool
 
 import (
 	"testing"
@@ -7,7 +7,7 @@ import (
 
 func TestBackoffDoublesIsBoundedAndDecays(t *testing.T) {
 	t.Parallel()
-	var b Backoff
+	var b backoff
 	if b.Delay() != 0 {
 		t.Error("a seat that never failed waits")
 	}

@@ -1,12 +1,4 @@
-// Package probes serves the port of the knob health_listen: health checks and, if asked, metrics, to
-// any client and without a token. The port opens before the host has an engine, and passes to the new
-// process in an upgrade.
-//
-// # Concurrency
-//
-// A [Server] owns its goroutines from Start until Close returns. Start, Close, Listener, URL and
-// Attach may be called on nil, which stands for a host without the knob.
-package probes
+package assembly
 
 import (
 	"context"
@@ -22,35 +14,37 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// Config describes the port.
-type Config struct {
+// probesConfig describes the port.
+type probesConfig struct {
 	Address string // HOST:PORT; empty: there is no port
 	Metrics bool   // whether /metrics is served
 }
 
-// Source is a host that has an engine.
-type Source struct {
+// probesSource is a host that has an engine.
+type probesSource struct {
 	Health  func(ctx context.Context, part string) error // as for web.Monitoring
 	Metrics http.Handler
 	Started <-chan struct{} // closed when the host has finished its start
 }
 
-// Server is the bound port.
-type Server struct {
-	cfg      Config
+// probesServer serves the port of the knob health_listen: health checks and, if asked, metrics, to any client and without a
+// token. The port opens before the host has an engine, and passes to the new process in an upgrade. It owns its goroutines
+// from Start until Close returns. Its methods may be called on nil, which stands for a host without the knob.
+type probesServer struct {
+	cfg      probesConfig
 	listener net.Listener
-	source   atomic.Pointer[Source] // nil: the host has no engine yet
+	source   atomic.Pointer[probesSource] // nil: the host has no engine yet
 	once     sync.Once
 	serving  sync.WaitGroup
 }
 
-// Listen binds the port, and returns nil if cfg has no address. inherited is the port of the old
-// process in an upgrade, or nil. Listen keeps that port if its address is still the configured one,
+// listenForProbes binds the port, and returns nil if cfg has no address. inherited is the port of the old
+// process in an upgrade, or nil. listenForProbes keeps that port if its address is still the configured one,
 // and closes it otherwise. It fails with invalid_config.
-func Listen(ctx context.Context, cfg Config, inherited net.Listener) (*Server, error) {
+func listenForProbes(ctx context.Context, cfg probesConfig, inherited net.Listener) (*probesServer, error) {
 	if inherited != nil {
 		if cfg.Address != "" && listensAt(inherited, cfg.Address) {
-			return &Server{cfg: cfg, listener: inherited}, nil
+			return &probesServer{cfg: cfg, listener: inherited}, nil
 		}
 		_ = inherited.Close() // the old process has its own
 	}
@@ -63,7 +57,7 @@ func Listen(ctx context.Context, cfg Config, inherited net.Listener) (*Server, e
 		e.Hint = "name an address of this machine, and a port that nothing else uses, not even a running host"
 		return nil, e
 	}
-	return &Server{cfg: cfg, listener: l}, nil
+	return &probesServer{cfg: cfg, listener: l}, nil
 }
 
 func listensAt(l net.Listener, address string) bool {
@@ -78,7 +72,7 @@ func listensAt(l net.Listener, address string) bool {
 }
 
 // Start begins to answer, unless the server does so already. It doesn't block.
-func (s *Server) Start() {
+func (s *probesServer) Start() {
 	if s == nil {
 		return
 	}
@@ -88,14 +82,14 @@ func (s *Server) Start() {
 }
 
 // Attach lets the host answer the checks. Until then it's live and not ready.
-func (s *Server) Attach(source Source) {
+func (s *probesServer) Attach(source probesSource) {
 	if s != nil {
 		s.source.Store(&source)
 	}
 }
 
 // Listener returns the port, for the new process of an upgrade.
-func (s *Server) Listener() net.Listener {
+func (s *probesServer) Listener() net.Listener {
 	if s == nil {
 		return nil
 	}
@@ -103,7 +97,7 @@ func (s *Server) Listener() net.Listener {
 }
 
 // URL is the address that the server has bound.
-func (s *Server) URL() string {
+func (s *probesServer) URL() string {
 	if s == nil {
 		return ""
 	}
@@ -111,7 +105,7 @@ func (s *Server) URL() string {
 }
 
 // Close closes the port, and returns when the connections that were accepted have their answers.
-func (s *Server) Close() {
+func (s *probesServer) Close() {
 	if s != nil {
 		_ = s.listener.Close() // Close may be called twice
 		s.serving.Wait()
@@ -121,7 +115,7 @@ func (s *Server) Close() {
 const starting = "the host is starting"
 
 // health gives only the reason of a failure. An error's message may quote what a worker has written.
-func (s *Server) health(ctx context.Context, part string) error {
+func (s *probesServer) health(ctx context.Context, part string) error {
 	source := s.source.Load()
 	switch {
 	case part == "live" && source == nil:
@@ -141,7 +135,7 @@ func (s *Server) health(ctx context.Context, part string) error {
 	return &errdefs.Error{Reason: errdefs.ReasonOf(err)}
 }
 
-func (s *Source) hasStarted() bool {
+func (s *probesSource) hasStarted() bool {
 	if s == nil {
 		return false
 	}
@@ -153,7 +147,7 @@ func (s *Source) hasStarted() bool {
 	}
 }
 
-func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
+func (s *probesServer) metrics(w http.ResponseWriter, r *http.Request) {
 	switch source := s.source.Load(); {
 	case !s.cfg.Metrics:
 		http.Error(w, "this port serves metrics only with the knob health_metrics", http.StatusNotFound)

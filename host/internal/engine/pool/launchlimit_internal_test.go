@@ -1,4 +1,4 @@
-package throttle
+package pool
 
 import (
 	"context"
@@ -10,10 +10,10 @@ import (
 func TestPoolsTakeTurnsAtStarting(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := NewLimit(1)
-		crowd, other := NewLine(), NewLine()
+		s := newLaunchLimit(1)
+		crowd, other := newLaunchLine(), newLaunchLine()
 		order := make(chan string, 12)
-		start := func(name string, l *Line) {
+		start := func(name string, l *launchLine) {
 			if err := s.Enter(t.Context(), l); err != nil {
 				t.Error(err)
 			}
@@ -44,8 +44,8 @@ func TestPoolsTakeTurnsAtStarting(t *testing.T) {
 func TestStartThatIsGivenUpPassesItsTurnOn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := NewLimit(1)
-		l := NewLine()
+		s := newLaunchLimit(1)
+		l := newLaunchLine()
 		if err := s.Enter(t.Context(), l); err != nil {
 			t.Fatal(err)
 		}

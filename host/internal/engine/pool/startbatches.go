@@ -1,4 +1,4 @@
-package throttle
+package pool
 
 import (
 	"context"
@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Batches lets a pool's workers start in batches. The next batch begins once every worker of the last batch
+// startBatches lets a pool's workers start in batches. The next batch begins once every worker of the last batch
 // has started or has shown that it can't, and a delay has passed.
-type Batches struct {
+type startBatches struct {
 	turn chan struct{} // holds a token while a start waits to be admitted; the others wait to put theirs
 	idle chan struct{} // holds a token once the last start of a batch has ended
 
@@ -18,15 +18,15 @@ type Batches struct {
 	ended    time.Time // when running became zero
 }
 
-// NewBatches begins with the first batch.
-func NewBatches() *Batches {
-	return &Batches{turn: make(chan struct{}, 1), idle: make(chan struct{}, 1)}
+// newStartBatches begins with the first batch.
+func newStartBatches() *startBatches {
+	return &startBatches{turn: make(chan struct{}, 1), idle: make(chan struct{}, 1)}
 }
 
 // Enter waits until a worker may start, or fails with ctx's error. Leave ends the start. size returns the
 // size of a batch and the delay between batches; a size of zero means no batches. Enter calls size again
 // after each wait, since both values may have changed.
-func (b *Batches) Enter(ctx context.Context, size func() (int, time.Duration)) error {
+func (b *startBatches) Enter(ctx context.Context, size func() (int, time.Duration)) error {
 	select {
 	case b.turn <- struct{}{}:
 		defer func() { <-b.turn }()
@@ -46,7 +46,7 @@ func (b *Batches) Enter(ctx context.Context, size func() (int, time.Duration)) e
 
 // admit begins a start, or returns the time until the next batch may begin. A negative pause means that
 // workers of the last batch are still starting.
-func (b *Batches) admit(size int, delay time.Duration) (pause time.Duration, ok bool) {
+func (b *startBatches) admit(size int, delay time.Duration) (pause time.Duration, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.running == 0 {
@@ -67,7 +67,7 @@ func (b *Batches) admit(size int, delay time.Duration) (pause time.Duration, ok 
 
 // await waits for a pause, or for the end of a batch when pause isn't positive. It reports
 // false when ctx ends first.
-func (b *Batches) await(ctx context.Context, pause time.Duration) bool {
+func (b *startBatches) await(ctx context.Context, pause time.Duration) bool {
 	idle := b.idle
 	var over <-chan time.Time
 	if pause > 0 {
@@ -87,7 +87,7 @@ func (b *Batches) await(ctx context.Context, pause time.Duration) bool {
 }
 
 // Leave ends a start.
-func (b *Batches) Leave() {
+func (b *startBatches) Leave() {
 	b.mu.Lock()
 	b.running--
 	last := b.running == 0

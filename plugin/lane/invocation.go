@@ -1,10 +1,9 @@
-package invocation
+package lane
 
 import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/driver"
-	"github.com/snakepit-go/snakepit/plugin/lane"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -21,9 +20,9 @@ func early(left time.Duration) time.Duration {
 	return max(min(earlyAtMost, left/earlyShare), 0)
 }
 
-// Request converts the engine's call to a request for a lane; now is the present time.
-func Request(inv driver.Invocation, now time.Time) lane.Request {
-	return lane.Request{
+// RequestOf converts the engine's call to a request for a lane; now is the present time.
+func RequestOf(inv driver.Invocation, now time.Time) Request {
+	return Request{
 		Early: early(inv.Deadline.Sub(now)),
 		ID:    inv.ID, Tool: inv.Tool, Session: string(inv.Session), Epoch: inv.Epoch, Away: inv.Away, Payload: inv.Payload, MorePayload: inv.MorePayload,
 		Deadline: inv.Deadline, Stream: inv.Stream, Input: inv.Input, Metadata: inv.Metadata, Tables: inv.Tables, Revocable: inv.Revocable, InPlace: inv.InPlace,
@@ -31,16 +30,16 @@ func Request(inv driver.Invocation, now time.Time) lane.Request {
 	}
 }
 
-// Of converts a call that a worker makes to the host into the engine's form.
-func Of(r lane.Request) driver.Invocation {
+// InvocationOf converts a call that a worker makes to the host into the engine's form.
+func InvocationOf(r Request) driver.Invocation {
 	return driver.Invocation{
 		ID: r.ID, Tool: r.Tool, Session: driver.SessionID(r.Session), Payload: r.Payload,
 		Deadline: r.Deadline, Stream: r.Stream, Input: r.Input, Metadata: r.Metadata,
 	}
 }
 
-// Message converts a message of a call on a lane into the engine's form.
-func Message(m lane.Message) driver.Message {
+// MessageOf converts a message of a call on a lane into the engine's form.
+func MessageOf(m Message) driver.Message {
 	out := driver.Message{Payload: m.Payload, Last: m.Last, Owned: m.Last, Release: m.Release}
 	if p := m.Progress; p != nil {
 		out.Progress = &driver.Progress{Done: p.Done, Total: p.Total, Message: p.Message}
