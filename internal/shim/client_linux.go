@@ -444,9 +444,6 @@ func (c *Client) Survivors() []*Child {
 	return out
 }
 
-// PID is the shim's pid, as its own PID namespace numbers it.
-func (c *Client) PID() int { return c.pid }
-
 // Socket is where the next host finds the shim.
 func (c *Client) Socket() string { return c.socket }
 

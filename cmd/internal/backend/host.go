@@ -32,6 +32,13 @@ type Host interface {
 	Workers(ctx context.Context) ([]WorkerStatus, error)
 	// Sessions lists the sessions of a pool, or of all with an empty name, by id.
 	Sessions(ctx context.Context, pool string) ([]SessionStatus, error)
+	// Session gives a session, with what it's doing and its state. Errors:
+	// session_not_found; session_expired.
+	Session(ctx context.Context, id string) (SessionDetails, error)
+	// CloseIdleSession ends a session that has had no call for the time idle, and reports whether it has ended.
+	CloseIdleSession(ctx context.Context, id string, idle time.Duration) (hasEnded bool, _ error)
+	// CopySession opens the session to as a copy of the session from.
+	CopySession(ctx context.Context, from, to string) error
 	// CloseSession ends a session once its calls have ended.
 	CloseSession(ctx context.Context, id string) error
 	// TerminateSession ends a session and cancels its calls.

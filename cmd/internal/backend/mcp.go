@@ -40,11 +40,7 @@ func (h ForMCP) Run(ctx context.Context, r driver.Request, each func(driver.Mess
 
 // PoolOfSession implements assembly.MCPHost.
 func (h ForMCP) PoolOfSession(ctx context.Context, id string) string {
-	reader, ok := h.Host.(SessionReader)
-	if !ok {
-		return ""
-	}
-	s, _ := reader.Session(ctx, id) // A token with the role call sees no sessions.
+	s, _ := h.Session(ctx, id) // A token with the role call sees no sessions.
 	return s.Pool
 }
 

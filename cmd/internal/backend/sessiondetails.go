@@ -13,20 +13,6 @@ import (
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
-// SessionReader is a host that can tell how one session is used.
-type SessionReader interface {
-	// Session gives a session, with what it's doing and its state. Errors:
-	// session_not_found; session_expired.
-	Session(ctx context.Context, id string) (SessionDetails, error)
-	// CloseIdleSession ends a session that has had no call for the time idle, and reports whether it has ended.
-	CloseIdleSession(ctx context.Context, id string, idle time.Duration) (hasEnded bool, _ error)
-}
-
-var (
-	_ SessionReader = remote{}
-	_ SessionReader = embedded{}
-)
-
 // SessionDetails is one session, as `sessions show` shows it.
 type SessionDetails struct {
 	SessionStatus
@@ -87,7 +73,7 @@ func valueText(data []byte) json.RawMessage {
 	return text
 }
 
-// Session implements SessionReader.
+// Session implements Host.
 func (h remote) Session(ctx context.Context, id string) (SessionDetails, error) {
 	d, err := h.SessionDetails(ctx, id)
 	if err != nil {
@@ -96,7 +82,7 @@ func (h remote) Session(ctx context.Context, id string) (SessionDetails, error) 
 	return sessionDetailsOf(sessionDetailsFromWire(d)), nil
 }
 
-// Session implements SessionReader.
+// Session implements Host.
 func (h embedded) Session(ctx context.Context, id string) (SessionDetails, error) {
 	d, err := h.SessionDetails(ctx, id)
 	if err != nil {

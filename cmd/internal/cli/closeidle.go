@@ -35,10 +35,6 @@ var errUseUnknown = errors.New("the session's use isn't known")
 
 // closeIdleSessions ends the sessions that have had no call for a time. It stops at the first error.
 func (p *program) closeIdleSessions(ctx context.Context, e backend.Host, which idleSessions) error {
-	reader, ok := e.(backend.SessionReader)
-	if !ok {
-		return errdefs.New(errdefs.Unimplemented, "this host can't tell how long its sessions have been idle")
-	}
 	open, err := e.Sessions(ctx, "")
 	if err != nil {
 		return err
@@ -57,7 +53,7 @@ func (p *program) closeIdleSessions(ctx context.Context, e backend.Host, which i
 	group.SetLimit(idleClosesAtOnce)
 	for i := 0; i < len(open) && working.Err() == nil; i++ {
 		group.Go(func() error {
-			state, err := which.close(ctx, reader, open[i].ID)
+			state, err := which.close(ctx, e, open[i].ID)
 			outcomes[i] = closedSession{open[i].ID, state}
 			if errors.Is(err, errUseUnknown) || errdefs.ReasonOf(err) == errdefs.Unimplemented {
 				unknown.Add(1)
@@ -76,7 +72,7 @@ func (p *program) closeIdleSessions(ctx context.Context, e backend.Host, which i
 
 // close ends one session if it's idle, and returns its closedSession.State, or "" if it stays. It asks about the session
 // only now, since the list may be minutes old. A call that arrives even later keeps the session too, since its owner decides.
-func (w idleSessions) close(ctx context.Context, reader backend.SessionReader, id string) (state string, _ error) {
+func (w idleSessions) close(ctx context.Context, reader backend.Host, id string) (state string, _ error) {
 	ctx, cancel := withSessionTimeout(ctx, w.timeout)
 	defer cancel()
 	if isIdle, err := w.isIdle(ctx, reader, id); !isIdle {
@@ -107,7 +103,7 @@ func isEnded(err error) bool {
 	return reason == errdefs.SessionNotFound || reason == errdefs.SessionExpired
 }
 
-func (w idleSessions) isIdle(ctx context.Context, reader backend.SessionReader, id string) (bool, error) {
+func (w idleSessions) isIdle(ctx context.Context, reader backend.Host, id string) (bool, error) {
 	s, err := reader.Session(ctx, id)
 	switch {
 	case err != nil:

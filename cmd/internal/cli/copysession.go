@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/cmd/internal/backend"
 	"github.com/snakepit-go/snakepit/internal/output"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -55,13 +54,9 @@ type copiedSession struct {
 }
 
 func (p *program) copySession(ctx context.Context, e backend.Host, from, to string, timeout time.Duration) error {
-	h, ok := e.(snakepit.SessionCopier)
-	if !ok {
-		return errdefs.New(errdefs.Unimplemented, "this host can't copy sessions")
-	}
 	audited, cancel := withSessionTimeout(metadata.AppendToOutgoingContext(ctx, "snakepit-command", "sessions copy"), timeout)
 	defer cancel()
-	err := h.CopySession(audited, from, to)
+	err := e.CopySession(audited, from, to)
 	switch {
 	case errdefs.ReasonOf(err) == errdefs.SessionNotFound:
 		return notAmongSessions(ctx, e, from, err)

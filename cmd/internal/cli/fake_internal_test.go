@@ -309,3 +309,7 @@ func (h *fakeHost) KillWorker(_ context.Context, id string) error {
 	h.asked = append(h.asked, "kill "+id)
 	return h.err
 }
+
+func (*fakeHost) CopySession(_ context.Context, from, _ string) error {
+	return errdefs.New(errdefs.SessionNotFound, "no session %q", from)
+}

@@ -38,11 +38,7 @@ the age of its checkpoint, the nodes that have that, lost calls, and how many ke
 }
 
 func (p *program) showSession(ctx context.Context, e backend.Host, id string) error {
-	h, ok := e.(backend.SessionReader)
-	if !ok {
-		return errdefs.New(errdefs.Unimplemented, "this host can't show one session")
-	}
-	s, err := h.Session(ctx, id)
+	s, err := e.Session(ctx, id)
 	switch {
 	case errdefs.ReasonOf(err) == errdefs.SessionNotFound:
 		return notAmongSessions(ctx, e, id, err)

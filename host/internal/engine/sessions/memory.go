@@ -79,9 +79,6 @@ func (t *Turn) Entry() *Entry {
 	return t.entry
 }
 
-// MemoryDue reports whether the call's worker must load the session's memory before the call.
-func (t *Turn) MemoryDue() bool { return t != nil && t.memoryDue }
-
 // LoadHook returns the hook, with the given name, that makes the call's worker load the session's memory.
 func (t *Turn) LoadHook(name string) Hook {
 	payload := flag("restores", t.dueHook == driver.HookRestore)
