@@ -20,7 +20,7 @@ var forPeople = []string{"CopySession"}
 // TestNoWallClockTakesPartInADecision looks for whatever could let one.
 func TestNoWallClockTakesPartInADecision(t *testing.T) {
 	t.Parallel()
-	for _, dir := range []string{".", "fsm", "leader"} {
+	for _, dir := range []string{".", "../internal/fsm", "internal/leader"} {
 		files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 		if err != nil || len(files) == 0 {
 			t.Fatalf("no files in %s: %v", dir, err)

@@ -223,3 +223,15 @@ func timed(f func()) time.Duration {
 }
 
 func one(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Size = 1 }
+
+// rarely is the heartbeat of tests that last for days, whose probes would take minutes.
+var rarely = pool.Heartbeat{Interval: 24 * time.Hour}
+
+// forDays is inBubble for such a test.
+func forDays(t *testing.T, change func(*host.Config, *drivertest.Launcher), test func(r *rig)) {
+	t.Helper()
+	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
+		change(c, l)
+		c.Pools[0].Heartbeat = rarely
+	}, test)
+}

@@ -76,7 +76,7 @@ func (r *rig) wantHomes(want int) {
 
 func TestWithoutATTLOnlySessionsWithoutDataAndThoseOfMCPExpire(t *testing.T) {
 	registry := registry.NewLocal(0)
-	inBubble(t, keptIn(registry, &keeping{hasNoHooks: true}, sleepAfter(-1)), func(r *rig) {
+	forDays(t, keptIn(registry, &keeping{hasNoHooks: true}, sleepAfter(-1)), func(r *rig) {
 		for _, id := range []driver.SessionID{"memory", withUUID, "t/" + forMCP} {
 			r.remembers(id, "a", "a", 0)
 		}
@@ -111,7 +111,7 @@ func TestIdleSessionIsKeptIfItsSaveHookGivesBytes(t *testing.T) {
 		}
 		return nil
 	}}
-	inBubble(t, keptIn(registry.NewLocal(0), k), func(r *rig) {
+	forDays(t, keptIn(registry.NewLocal(0), k), func(r *rig) {
 		for id, text := range map[driver.SessionID]string{"cart": "tea", "empty": "", "failing": "jam"} {
 			r.must(driver.Request{Tool: "say", Session: id, Payload: []byte(text)})
 		}
@@ -140,6 +140,7 @@ func TestIdleStrictSessionGivesUpOnlyAWorkerOfItsOwnAndGoesOn(t *testing.T) {
 		registry := registry.NewLocal(0)
 		inBubbleNow(t, func(c *host.Config, _ *drivertest.Launcher) {
 			c.Registry, c.Pools[0].Settings.PerSession = registry, hasOwnWorker
+			c.Pools[0].Heartbeat = rarely
 		}, func(r *rig) {
 			call := driver.Request{Tool: "echo", Session: "s", Affinity: driver.AffinityStrictQueue}
 			r.must(call)
@@ -157,9 +158,9 @@ func TestIdleStrictSessionGivesUpOnlyAWorkerOfItsOwnAndGoesOn(t *testing.T) {
 }
 
 func TestSessionTTLHoldsForSessionsThatExist(t *testing.T) {
-	inBubble(t, keptIn(registry.NewLocal(0), &keeping{hasNoHooks: true}), func(r *rig) {
+	forDays(t, keptIn(registry.NewLocal(0), &keeping{hasNoHooks: true}), func(r *rig) {
 		setTTL := func(ttl time.Duration) {
-			conf := pool.Config{Name: "ml", Command: driver.Command{Path: "fake", Adapter: "fake.py"}, Size: 1, SessionTTL: ttl}
+			conf := pool.Config{Name: "ml", Command: driver.Command{Path: "fake", Adapter: "fake.py"}, Size: 1, SessionTTL: ttl, Heartbeat: rarely}
 			if _, err := r.Reconfigure(r.Context(), []pool.Config{conf}); err != nil {
 				r.Fatal(err)
 			}
@@ -180,7 +181,7 @@ func TestSessionTTLHoldsForSessionsThatExist(t *testing.T) {
 
 func TestDefaultHourInAStoredRecordDeletesNoData(t *testing.T) {
 	registry := registry.NewLocal(0)
-	inBubble(t, func(c *host.Config, _ *drivertest.Launcher) {
+	forDays(t, func(c *host.Config, _ *drivertest.Launcher) {
 		c.Registry = registry
 		for id, ttl := range map[driver.SessionID]time.Duration{"ml-data": time.Hour, "ml-empty": time.Hour, "gone-data": time.Hour, "gone-empty": 0, "gone-chosen": day} {
 			pool, kind, _ := strings.Cut(string(id), "-")
@@ -265,6 +266,7 @@ func TestIdleSessionIsKeptWhileAStopWaitsForIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stored := &waitingJobs{}
 		r := newRig(t, func(c *host.Config, _ *drivertest.Launcher) {
+			c.Pools[0].Heartbeat = rarely
 			c.StoredJobs = func(*host.Host, jobs.Lookups) jobs.Stored { return stored }
 		})
 		r.must(driver.Request{Tool: "echo", Session: "planned"})
@@ -298,7 +300,7 @@ func TestLocalSessionWaitsForCheckpointsOnlyIfTheKnobIsSet(t *testing.T) {
 
 func TestIdleLocalSessionWithDataStaysInItsWorker(t *testing.T) {
 	registry := registry.NewLocal(0)
-	inBubble(t, keptIn(registry, &keeping{}), func(r *rig) {
+	forDays(t, keptIn(registry, &keeping{}), func(r *rig) {
 		for id, text := range map[driver.SessionID]string{"saved": "tea", "empty": "", "state": ""} {
 			r.must(driver.Request{Tool: "say", Session: id, Payload: []byte(text), Availability: driver.AvailabilityLocal})
 		}

@@ -139,7 +139,6 @@ func newWeek(t *testing.T, maxSessions int, ttl time.Duration) *week {
 		Dir: filepath.Join(w.dir, "memory"), Listener: w.workers.store, Registry: registry.Memories(),
 		Limit: int64(memories) * checkpointSize,
 	})
-	rarely := pool.Heartbeat{Interval: 24 * time.Hour} // A week of probes would take minutes.
 	h, err := host.New(host.Config{
 		MemoryStore: store,
 		Launcher:    w.workers, Registry: registry, SessionTTL: ttl, MaxSessions: maxSessions,

@@ -37,7 +37,7 @@ func TestASlowReaderLearnsWhatItMissedAndKeepsTheRareEvents(t *testing.T) {
 
 func TestTheCatalogueHasEveryKindOfPoolsAndNodes(t *testing.T) {
 	t.Parallel()
-	for _, file := range []string{"../pool/events.go", "../members/event.go"} {
+	for _, file := range []string{"../../internal/poolstatus/event.go", "../../internal/members/event.go"} {
 		source, err := os.ReadFile(file)
 		kinds := regexp.MustCompile(`\tEvent\w+ .*= "(\w+)"`).FindAllSubmatch(source, -1)
 		if len(kinds) == 0 {

@@ -34,15 +34,13 @@ def test_only_a_host_that_leaves_has_lost_the_call(retry_after, is_loss):
     assert (attempts.pause_after(error) is not None) == is_loss
 
 
-@pytest.mark.parametrize(
-    ("hint", "may_have_run"),
-    [("", True), ("the tool hasn't run", False), ("migrate it; the tool hasn't run", False)],
-)
-def test_an_exception_is_the_tools_unless_the_host_names_a_hook_before_it(hint, may_have_run):
+@pytest.mark.parametrize("ran", [True, False])
+def test_an_exception_is_the_tools_if_the_host_says_so(ran):
     nodes = Nodes([SimpleNamespace(name="host", local=None)], reconnect_wait=0)
     attempts = Attempts(nodes, host_pb2.Invocation(tool="add"), None)
-    error = attempts.failure(errors.make("python_exception", hint=hint))
-    assert error.may_have_run == may_have_run
+    raised = errors.make("python_exception")
+    raised.ran = ran
+    assert attempts.failure(raised).may_have_run == ran
 
 
 def test_a_set_has_the_same_bytes_whatever_its_order():
