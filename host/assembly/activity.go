@@ -9,15 +9,7 @@ import (
 )
 
 // hasPage reports whether a web page can show this host: its own, or that of another node.
-func (h *Host) hasPage() bool { return h.set.host.HTTPListen != "" || h.set.host.ClusterListen != "" }
-
-// keepRecentLog copies the log to the page's journal. It must run before any part has the logger.
-func (h *Host) keepRecentLog() {
-	if h.hasPage() {
-		h.activity.Journal.Redact = h.logPolicy.RedactField
-		h.logger = h.activity.Journal.Tee(h.logger)
-	}
-}
+func (s *settings) hasPage() bool { return s.host.HTTPListen != "" || s.host.ClusterListen != "" }
 
 func (h *Host) registerPeerServices(r grpc.ServiceRegistrar) {
 	h.set.deployed.store.RegisterBundles(r)
@@ -26,7 +18,7 @@ func (h *Host) registerPeerServices(r grpc.ServiceRegistrar) {
 }
 
 func (h *Host) activityRoutes() []web.Route {
-	survey := activity.Survey{Own: &h.activity, Name: h.record.Node, Audit: h.audit}
+	survey := activity.Survey{Own: &h.activity, Name: h.record.Node, Audit: h.audit.record}
 	if h.node != nil {
 		survey.Cluster = h.node.ClusterView()
 	}

@@ -11,18 +11,19 @@ import (
 	"github.com/snakepit-go/snakepit/host/assembly/internal/deploy"
 	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
 	"github.com/snakepit-go/snakepit/host/internal/doors/socket"
+	"github.com/snakepit-go/snakepit/host/internal/doors/upgrade"
+	"github.com/snakepit-go/snakepit/internal/config"
 	"github.com/snakepit-go/snakepit/internal/sockets"
 )
 
 // openSharedSocket opens the socket of the knob socket; nil: the host has none.
-func (h *Host) openSharedSocket() (*socket.Shared, error) {
-	c := h.set.loaded
-	if c.Socket == "" || !h.cfg.Serve {
+func openSharedSocket(c *config.Config, serves bool, from *upgrade.Inheritance) (*socket.Shared, error) {
+	if c.Socket == "" || !serves {
 		return nil, nil
 	}
 	var inherited *socket.Shared
-	if h.inherited != nil {
-		inherited = h.inherited.Shared
+	if from != nil {
+		inherited = from.Shared
 	}
 	return socket.Open(socket.Config{Path: c.SocketPath(), Mode: c.SocketMode, Group: c.SocketGroup}, inherited)
 }
@@ -32,7 +33,7 @@ func (h *Host) listen() error {
 	if !h.cfg.Serve {
 		return nil
 	}
-	l, err := h.bindSocket()
+	l, err := bindSocket(h.dirs.Socket(), h.inherited)
 	if err != nil {
 		return err
 	}
@@ -61,15 +62,15 @@ func (h *Host) recordStopping(awaits string) {
 }
 
 // bindSocket returns the inherited listener, or opens one.
-func (h *Host) bindSocket() (*net.UnixListener, error) {
-	if h.inherited != nil {
-		l, ok := h.inherited.Listener.(*net.UnixListener)
+func bindSocket(path string, inherited *upgrade.Inheritance) (*net.UnixListener, error) {
+	if inherited != nil {
+		l, ok := inherited.Listener.(*net.UnixListener)
 		if !ok {
-			return nil, fmt.Errorf("listen: the old process has handed over a %T", h.inherited.Listener)
+			return nil, fmt.Errorf("listen: the old process has handed over a %T", inherited.Listener)
 		}
 		return l, nil
 	}
-	l, err := net.ListenUnix("unix", &net.UnixAddr{Net: "unix", Name: h.dirs.Socket()})
+	l, err := net.ListenUnix("unix", &net.UnixAddr{Net: "unix", Name: path})
 	if err != nil {
 		return nil, fmt.Errorf("listen: %w", err)
 	}
@@ -85,7 +86,10 @@ func (h *Host) serve(ctx context.Context) error {
 	select {
 	case <-open:
 	case <-ctx.Done():
-		return h.closeListener()
+		if h.listener == nil {
+			return nil
+		}
+		return h.listener.Close()
 	}
 	listeners := h.listeners()
 	if len(listeners) == 0 {
@@ -98,14 +102,17 @@ func (h *Host) serve(ctx context.Context) error {
 func (h *Host) newAPI() *rpc.Server {
 	cfg := rpc.Config{
 		Version: h.record.Version, DataDir: h.dirs.Data(), Warnings: h.warnings, Logger: h.logger.Named("rpc"),
-		Upgrade: h.upgradeFunc(), StopTimeout: h.stopTimeout, Settle: h.settleHTTP, ReloadConfig: h.ReloadConfig, Reload: h.reloadWorkers, Overrides: h,
-		MaxClients: h.maxClients(), Credentials: link.Credentials(),
+		StopTimeout: h.upgrader.stopTimeout, Settle: h.upgrader.settleHTTP, ReloadConfig: h.ReloadConfig, Reload: h.reloader.reloadWorkers, Overrides: h,
+		MaxClients: h.applied.maxClients(), Credentials: link.Credentials(),
 		MayOperate: func(ctx context.Context) bool { return link.Caller(ctx).MayOperate() },
-		Events:     h.telemetry.History(), Health: h.Health, Audit: h.audit, Access: h.accessServer(),
+		Events:     h.telemetry.History(), Health: h.Health, Audit: h.audit.record, Access: h.tokens.server(h.PageURL),
 		Deploys: deploy.Server{Reconciler: h.deploys, Who: clientName},
 	}
+	if h.cfg.Successor != nil {
+		cfg.Upgrade = h.Upgrade
+	}
 	if h.registry != nil {
-		cfg.Cluster.Backup = registryBackups{h}
+		cfg.Cluster.Backup = h.backups.Load()
 	}
 	if h.node != nil {
 		h.node.ConfigureAPI(&cfg)
@@ -127,41 +134,6 @@ func (h *Host) listeners() (all []net.Listener) {
 	return all
 }
 
-// upgradeFunc returns nil where the host can't be upgraded in place.
-func (h *Host) upgradeFunc() func(context.Context) (int, error) {
-	if h.cfg.Successor == nil {
-		return nil
-	}
-	return h.Upgrade
-}
-
-// stopTimeout is how long running calls may use the API after it has stopped accepting
-// new ones. At a shutdown the engine has drained them before. At an upgrade it still
-// drains them.
-func (h *Host) stopTimeout() time.Duration {
-	if h.Heir() != 0 {
-		return h.set.host.UpgradeWait + h.longestCancelGrace()
-	}
-	return apiStopTimeout
-}
-
-// longestCancelGrace is the longest cancel_grace of all pools and a margin: a call that
-// is cancelled may take that long to end.
-func (h *Host) longestCancelGrace() time.Duration {
-	var most time.Duration
-	for _, p := range h.applied.Load().pools {
-		most = max(most, p.CancelGrace)
-	}
-	return most + apiStopTimeout
-}
-
 // apiStopTimeout is the margin of longestCancelGrace, and the time for the last answers
 // at a shutdown.
 const apiStopTimeout = 2 * time.Second
-
-func (h *Host) closeListener() error {
-	if h.listener == nil {
-		return nil
-	}
-	return h.listener.Close()
-}

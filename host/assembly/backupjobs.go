@@ -19,11 +19,11 @@ import (
 // after the end of ctx.
 //
 // A backup takes the jobs before the sessions. So no job is done in a backup whose sessions lack that job's changes.
-func (h *Host) withJobStore(ctx context.Context, use func(store io.Reader, size int64) error) error {
-	if _, err := os.Stat(h.dirs.InData(jobstore.File)); errors.Is(err, fs.ErrNotExist) {
+func (b *backupWriter) withJobStore(ctx context.Context, use func(store io.Reader, size int64) error) error {
+	if _, err := os.Stat(b.dirs.InData(jobstore.File)); errors.Is(err, fs.ErrNotExist) {
 		return nil // A host without jobs is backed up even if its disk is full.
 	}
-	store, err := h.dirs.OpenSnapshot(func(path string) (bool, error) { return h.jobs.Snapshot(ctx, path) })
+	store, err := b.dirs.OpenSnapshot(func(path string) (bool, error) { return b.jobs.Snapshot(ctx, path) })
 	if err != nil || store == nil {
 		return err
 	}

@@ -5,28 +5,65 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/storedjobs"
 	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
 	"github.com/snakepit-go/snakepit/internal/backupfile"
 	"github.com/snakepit-go/snakepit/internal/backups"
+	"github.com/snakepit-go/snakepit/internal/bucket"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/memorystore"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// scheduleBackups returns the schedule that the knob backup_dir asks for; nil: none. A host
+// backupWriter writes backups by the schedule and for the API, and restores sessions from them.
+type backupWriter struct {
+	set      *settings
+	dirs     *datadir.Dirs
+	registry *cluster.Node // nil: there is nothing to back up
+	isNode   bool
+	engine   *host.Host
+	memory   *memorystore.Store
+	jobs     *storedjobs.Layer
+	stop     *stopSignal
+	logger   hclog.Logger
+
+	schedule *backups.Schedule      // nil: none are written to a folder
+	bucket   *bucket.Writer         // nil: the host can write to no bucket
+	partial  atomic.Pointer[string] // a warning; nil: the latest scheduled backup has all that it was to include
+}
+
+var _ rpc.ClusterRestore = (*backupWriter)(nil)
+
+func (h *Host) newBackupWriter() *backupWriter {
+	b := &backupWriter{
+		set: &h.set, dirs: h.dirs, registry: h.registry, isNode: h.node != nil, engine: h.engine,
+		memory: h.memory.store, jobs: h.jobs, stop: h.stop, logger: h.logger,
+	}
+	b.schedule = b.newSchedule()
+	b.bucket = b.newBucketWriter(h.cfg.S3, h.deploys)
+	return b
+}
+
+// newSchedule returns the schedule that the knob backup_dir asks for; nil: none. A host
 // without a data directory has no registry to back up. That's no error, since `snakepit call -c`
 // starts such a host from a service's file.
-func (h *Host) scheduleBackups() *backups.Schedule {
-	dir := h.set.loaded.BackupDirectory()
+func (b *backupWriter) newSchedule() *backups.Schedule {
+	dir := b.set.loaded.BackupDirectory()
 	if dir == "" {
 		return nil
 	}
-	if h.registry == nil {
-		h.logger.Warn("backup_dir is ignored: this host has no data directory")
+	if b.registry == nil {
+		b.logger.Warn("backup_dir is ignored: this host has no data directory")
 		return nil
 	}
 	if files.IsBucketURL(dir) { // newBucketWriter has that schedule.
@@ -35,10 +72,10 @@ func (h *Host) scheduleBackups() *backups.Schedule {
 	if whole, err := datadir.Absolute(dir); err == nil { // the program may change its folder
 		dir = whole
 	}
-	node, _, _ := strings.Cut(h.registry.ID(), "-")
+	node, _, _ := strings.Cut(b.registry.ID(), "-")
 	return &backups.Schedule{
-		Dir: dir, Node: node, Interval: h.set.host.BackupInterval, Keep: h.set.host.BackupKeep,
-		Write: h.writeScheduledBackup, Disk: roomOf, Log: h.logger.Named("backups"),
+		Dir: dir, Node: node, Interval: b.set.host.BackupInterval, Keep: b.set.host.BackupKeep,
+		Write: b.writeScheduled, Disk: roomOf, Log: b.logger.Named("backups"),
 	}
 }
 
@@ -47,73 +84,81 @@ func roomOf(dir string) (free, size uint64) {
 	return disk.Free, disk.Size
 }
 
-// writeScheduledBackup keeps a warning for as long as the latest backup lacks memory that it was to include.
-func (h *Host) writeScheduledBackup(ctx context.Context, w io.Writer) error {
-	report, err := h.writeBackup(ctx, w, h.set.host.BackupMemory)
+// writeScheduled keeps a warning for as long as the latest backup lacks memory that it was to include.
+func (b *backupWriter) writeScheduled(ctx context.Context, w io.Writer) error {
+	report, err := b.write(ctx, w, b.set.host.BackupMemory)
 	if err != nil {
 		return err
 	}
 	if len(report.Reasons) == 0 {
-		h.memory.backupWarning.Store(nil)
+		b.partial.Store(nil)
 		return nil
 	}
-	h.memory.backupWarning.Store(new(fmt.Sprintf("the latest backup for backup_dir lacks the memory of %d sessions; %s", report.Lacking, report.Reasons[0])))
+	b.partial.Store(new(fmt.Sprintf("the latest backup for backup_dir lacks the memory of %d sessions; %s", report.Lacking, report.Reasons[0])))
 	return backups.ErrPartial
 }
 
-// hasBackupFailed reports whether the latest scheduled backup wasn't written, is partial, or is overdue.
-func (h *Host) hasBackupFailed() bool {
-	return h.backups.Err() != nil || h.memory.backupWarning.Load() != nil || h.bucketWarning() != ""
+func (b *backupWriter) warnings() (all []string) {
+	if err := b.schedule.Err(); err != nil {
+		all = append(all, "the latest backup for backup_dir wasn't written: "+err.Error())
+	}
+	if warning := b.partial.Load(); warning != nil {
+		all = append(all, *warning)
+	}
+	if warning := b.bucketWarning(); warning != "" {
+		all = append(all, warning)
+	}
+	return all
 }
 
-func (h *Host) writeBackup(ctx context.Context, w io.Writer, withMemory bool) (checkpoint.BackupReport, error) {
-	release := h.jobs.HoldForBackup()
+// hasFailed reports whether the latest scheduled backup wasn't written, is partial, or is overdue.
+func (b *backupWriter) hasFailed() bool {
+	return len(b.warnings()) > 0
+}
+
+func (b *backupWriter) write(ctx context.Context, w io.Writer, withMemory bool) (checkpoint.BackupReport, error) {
+	release := b.jobs.HoldForBackup()
 	defer release()
-	err := h.withJobStore(ctx, func(store io.Reader, size int64) error { return backupfile.WriteJobs(w, store, size) })
+	err := b.withJobStore(ctx, func(store io.Reader, size int64) error { return backupfile.WriteJobs(w, store, size) })
 	if err != nil {
 		return checkpoint.BackupReport{}, err
 	}
 	w = jobstore.ReleaseAtWrite(w, release)
 	if !withMemory {
-		return h.registry.BackupWith(ctx, w, nil)
+		return b.registry.BackupWith(ctx, w, nil)
 	}
-	report, err := h.registry.BackupWith(ctx, w, h.memory.store)
+	report, err := b.registry.BackupWith(ctx, w, b.memory)
 	if report.Lacking > 0 {
-		h.logger.Named("backups").Error("a backup lacks the memory of sessions", "sessions", report.Lacking, "reasons", strings.Join(report.Reasons, "; "))
+		b.logger.Named("backups").Error("a backup lacks the memory of sessions", "sessions", report.Lacking, "reasons", strings.Join(report.Reasons, "; "))
 	}
 	return report, err
 }
 
-// registryBackups writes and reads backups for the API.
-type registryBackups struct{ h *Host }
-
-var _ rpc.ClusterRestore = registryBackups{}
-
 // Backup implements rpc.ClusterBackup.
-func (b registryBackups) Backup(ctx context.Context, w io.Writer, asked rpc.MemoryChoice) (*snakepitv1.ClusterBackupMemory, error) {
-	r, err := b.h.writeBackup(ctx, w, b.includesMemory(asked))
+func (b *backupWriter) Backup(ctx context.Context, w io.Writer, asked rpc.MemoryChoice) (*snakepitv1.ClusterBackupMemory, error) {
+	r, err := b.write(ctx, w, b.includesMemory(asked))
 	return &snakepitv1.ClusterBackupMemory{Included: uint64(r.Included), Lacking: uint64(r.Lacking), Reasons: r.Reasons}, err //nolint:gosec // counts aren't negative
 }
 
-func (b registryBackups) includesMemory(asked rpc.MemoryChoice) bool {
-	return asked.GetMemory() || (b.h.set.host.BackupMemory && !asked.GetWithoutMemory())
+func (b *backupWriter) includesMemory(asked rpc.MemoryChoice) bool {
+	return asked.GetMemory() || (b.set.host.BackupMemory && !asked.GetWithoutMemory())
 }
 
 // RestoreSessions implements rpc.ClusterRestore. The registry tells the nodes of a cluster of
 // their sessions. The engine of a host by itself is told here.
-func (b registryBackups) RestoreSessions(ctx context.Context, backup io.Reader, how driver.SessionRestore) (driver.RestoreCounts, error) {
+func (b *backupWriter) RestoreSessions(ctx context.Context, backup io.Reader, how driver.SessionRestore) (driver.RestoreCounts, error) {
 	progress := how.OnSession
 	how.OnSession = func(restored *driver.Session, counts driver.RestoreCounts) {
-		if restored != nil && b.h.node == nil {
-			b.h.engine.Peer().OwnerChanged(driver.OwnerChange{Session: *restored, Mine: true})
+		if restored != nil && !b.isNode {
+			b.engine.Peer().OwnerChanged(driver.OwnerChange{Session: *restored, Mine: true})
 		}
 		if progress != nil {
 			progress(restored, counts)
 		}
 	}
-	counts, err := b.h.registry.RestoreSessionsWith(ctx, backup, how, b.h.memory.store)
+	counts, err := b.registry.RestoreSessionsWith(ctx, backup, how, b.memory)
 	if counts.Restored > 0 { // Only the level Error is logged by default.
-		b.h.logger.Error("an operator has restored sessions from a backup", "restored", counts.Restored, "kept", counts.Kept, "of", counts.Total, "replace", how.Replace)
+		b.logger.Error("an operator has restored sessions from a backup", "restored", counts.Restored, "kept", counts.Kept, "of", counts.Total, "replace", how.Replace)
 	}
 	return counts, err
 }

@@ -31,51 +31,55 @@ func (s *settings) checkS3(cfg Config) error {
 }
 
 // newBucketWriter returns nil for a host without a data directory, or without Config.S3.
-func (h *Host) newBucketWriter() *bucket.Writer {
-	if h.registry == nil || h.cfg.S3 == nil {
+func (b *backupWriter) newBucketWriter(s3 bucket.Driver, deploys *deploy.Reconciler) *bucket.Writer {
+	if b.registry == nil || s3 == nil {
 		return nil
 	}
-	knobs := h.set.host
+	knobs := b.set.host
 	dir, _ := files.ParseBucketURL(knobs.BackupDir) // zero for a folder
 	options := bucket.Options{Addressing: knobs.BackupAddressing}
 	if knobs.BackupEncryption != "bucket" {
 		options.Encryption, options.KMSKey = knobs.BackupEncryption, knobs.BackupKMSKey
 	}
 	return bucket.NewWriter(bucket.Config{
-		Driver: h.cfg.S3, Registry: h.registry, Source: bucketSource{h.deploys, h.registry, h.memory.store},
-		WithJobs: h.withJobStore, HoldJobs: h.jobs.HoldForBackup,
-		Node: cmp.Or(knobs.Node, defaults.Node), Log: h.logger.Named("backups"),
+		Driver: s3, Registry: b.registry, Source: bucketSource{deploys, b.registry, b.memory},
+		WithJobs: b.withJobStore, HoldJobs: b.jobs.HoldForBackup,
+		Node: cmp.Or(knobs.Node, defaults.Node), Log: b.logger.Named("backups"),
 		Dir: dir, Interval: knobs.BackupInterval, Keep: knobs.BackupKeep, Memory: knobs.BackupMemory, Options: options,
 	})
 }
 
-// runBucketBackups follows the schedule until the host begins to stop, while it can still release the lock.
-func (h *Host) runBucketBackups(ctx context.Context) {
-	w := h.bucket.Load()
-	if w == nil {
+// runBucket follows the schedule until the host begins to stop, while it can still release the lock.
+func (b *backupWriter) runBucket(ctx context.Context) {
+	if b.bucket == nil {
 		return
 	}
-	ctx, release := h.untilShutdown(ctx)
+	ctx, release := b.stop.untilShutdown(ctx)
 	defer release()
 	select {
-	case <-h.registry.Ready():
-		w.Run(ctx)
+	case <-b.registry.Ready():
+		b.bucket.Run(ctx)
 	case <-ctx.Done():
 	}
 }
 
-func (h *Host) bucketWarning() string { return h.bucket.Load().Warning() }
+// bucketWarning may be called on nil, since a node asks for it while the host still starts.
+func (b *backupWriter) bucketWarning() string {
+	if b == nil {
+		return ""
+	}
+	return b.bucket.Warning()
+}
 
 // BackupToBucket writes a backup on demand. Package rpc finds it.
-func (b registryBackups) BackupToBucket(ctx context.Context, to files.BucketURL, asked rpc.MemoryChoice, p *bucket.Progress) (bucket.Report, error) {
-	w := b.h.bucket.Load()
-	if w == nil {
+func (b *backupWriter) BackupToBucket(ctx context.Context, to files.BucketURL, asked rpc.MemoryChoice, p *bucket.Progress) (bucket.Report, error) {
+	if b.bucket == nil {
 		return bucket.Report{}, errNoS3(errdefs.Conflict, "a backup to "+to.String())
 	}
-	ctx, release := b.h.untilShutdown(ctx)
+	ctx, release := b.stop.untilShutdown(ctx)
 	defer release()
-	r, err := w.Write(ctx, to, b.includesMemory(asked), p)
-	if err != nil && b.h.stopping() {
+	r, err := b.bucket.Write(ctx, to, b.includesMemory(asked), p)
+	if err != nil && b.stop.hasBegun() {
 		return r, errdefs.New(errdefs.Draining, "the host has begun to stop before the backup was whole; back up again")
 	}
 	return r, err

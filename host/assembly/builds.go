@@ -87,31 +87,3 @@ func (b *runningBuilds) notices() (all []string) {
 	}
 	return all
 }
-
-// untilShutdown returns a context that also ends when the host begins to stop. The host's builds
-// observe the builds of that context.
-func (h *Host) untilShutdown(ctx context.Context) (_ context.Context, release func()) {
-	ctx, cancel := context.WithCancel(envbuilder.WithObserver(ctx, h.builds.begin))
-	var waiting sync.WaitGroup
-	waiting.Go(func() {
-		select {
-		case <-h.quit:
-			cancel()
-		case <-ctx.Done():
-		}
-	})
-	return ctx, func() {
-		cancel()
-		waiting.Wait()
-	}
-}
-
-// stopping reports whether the host has begun to stop.
-func (h *Host) stopping() bool {
-	select {
-	case <-h.quit:
-		return true
-	default:
-		return false
-	}
-}

@@ -5,7 +5,6 @@ import (
 	"iter"
 
 	"github.com/snakepit-go/snakepit"
-	"github.com/snakepit-go/snakepit/host/internal/doors/inprocess"
 )
 
 var (
@@ -34,8 +33,3 @@ func (h *Host) Withdraw(ctx context.Context, name string) error { return h.calle
 
 // Tools implements snakepit.Caller.
 func (h *Host) Tools(ctx context.Context) ([]snakepit.Tool, error) { return h.caller.Tools(ctx) }
-
-// newCaller makes the caller through which this program calls the engine's tools.
-func (h *Host) newCaller() *inprocess.Caller {
-	return &inprocess.Caller{Engine: h.engine, Refuse: h.refuseEnded}
-}

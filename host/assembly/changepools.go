@@ -13,35 +13,35 @@ import (
 const poolsKnob = "pools"
 
 // changePools adds and removes pools, with their metrics, so that the host has the given ones.
-func (h *Host) changePools(ctx context.Context, pools []pool.Config) error {
-	h.telemetry.SetPools(append(h.poolNames(), namesOf(pools)...))
-	err := h.engine.ChangePools(ctx, pools)
-	h.telemetry.SetPools(h.poolNames())
+func (r *reloader) changePools(ctx context.Context, pools []pool.Config) error {
+	r.telemetry.SetPools(append(r.engine.Pools(), namesOf(pools)...))
+	err := r.engine.ChangePools(ctx, pools)
+	r.telemetry.SetPools(r.engine.Pools())
 	return err
 }
 
 // reloadPools gives the host the pools of a configuration that was read again, and notes in out what
 // came of that. It returns the pools that the host has then.
-func (h *Host) reloadPools(ctx context.Context, next settings, out *config.Reload) []pool.Config {
-	had, wanted := h.poolNames(), namesOf(next.pools)
+func (r *reloader) reloadPools(ctx context.Context, next settings, out *config.Reload) []pool.Config {
+	had, wanted := r.engine.Pools(), namesOf(next.pools)
 	added, removed := missingFrom(had, wanted), missingFrom(wanted, had)
 	if len(added)+len(removed) == 0 {
 		return next.pools
 	}
 	if !next.host.ReloadPools {
 		hint := []config.Warning{{Origin: config.Origin{Kind: config.FromDefault}, Key: poolsKnob, Text: "a reload adds and removes pools only if the file has `reload_pools: true`"}}
-		h.logWarnings(hint)
+		r.applied.logWarnings(hint)
 		out.Warnings = slices.Concat(out.Warnings, hint)
 		out.Changes = append(out.Changes, poolChanges(added, removed, config.ByRestart)...)
-		return h.keptPools(next)
+		return r.applied.keptPools(next)
 	}
-	h.watchAdded(ctx, next)
-	if err := h.changePools(ctx, next.pools); err != nil {
-		h.logger.Error("no pool was added or removed", "error", err)
+	r.watchers.add(ctx, next)
+	if err := r.changePools(ctx, next.pools); err != nil {
+		r.logger.Error("no pool was added or removed", "error", err)
 		failure := *errdefs.Of(err)
 		failure.Message = "no pool was added or removed: " + failure.Message
 		out.Failures = append(out.Failures, &failure)
-		return h.keptPools(next)
+		return r.applied.keptPools(next)
 	}
 	out.Changes = append(out.Changes, poolChanges(added, removed, config.Live)...)
 	return next.pools
@@ -56,9 +56,6 @@ func poolChanges(added, removed []string, effect config.Effect) (all []config.Ch
 	}
 	return all
 }
-
-// poolNames lists the pools that take calls now.
-func (h *Host) poolNames() []string { return h.engine.Pools() }
 
 func (s *settings) pool(name string) (_ pool.Config, found bool) {
 	for _, p := range s.pools {

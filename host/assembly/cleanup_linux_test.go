@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/snakepit-go/snakepit/host/assembly"
+	"github.com/snakepit-go/snakepit/internal/discover"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/ledger"
@@ -366,7 +367,7 @@ func TestInstancesOfADataDirectoryRunBesideEachOther(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if diff := cmp.Diff([]string{"b"}, assembly.Instances(cfg.DataDir)); diff != "" {
+	if diff := cmp.Diff([]string{"b"}, discover.Instances(cfg.DataDir)); diff != "" {
 		t.Error(diff)
 	}
 	_, err := assembly.Start(t.Context(), cfg)

@@ -76,10 +76,10 @@ func (cfg Config) logger(policy *logging.Policy) (hclog.Logger, error) {
 }
 
 // notify logs an error that no call returns. If the log is switched off, Progress gets it.
-func (h *Host) notify(text string, pairs ...any) {
-	h.logger.Error(text, pairs...)
-	if h.cfg.Logger != nil && !h.cfg.Logger.IsError() && h.cfg.Progress != nil {
-		_, _ = io.WriteString(h.cfg.progress(), "warning: "+text+"\n") // progress may be lost
+func (cfg Config) notify(logger hclog.Logger, text string, pairs ...any) {
+	logger.Error(text, pairs...)
+	if cfg.Logger != nil && !cfg.Logger.IsError() && cfg.Progress != nil {
+		_, _ = io.WriteString(cfg.progress(), "warning: "+text+"\n") // progress may be lost
 	}
 }
 

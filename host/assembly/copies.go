@@ -16,19 +16,19 @@ import (
 const mendEvery = 15 * time.Second
 
 // keepCopies puts back what a cleaner removes from the copies of shipped code, until ctx ends.
-func (h *Host) keepCopies(ctx context.Context) {
+func keepCopies(ctx context.Context, applied *appliedConfig, engine *host.Host, logger hclog.Logger) {
 	seen := map[string]uint64{} // by pool, the mends that its workers have seen
 	for sleep.For(ctx, mendEvery) {
-		for _, p := range h.applied.Load().pools {
+		for _, p := range applied.Load().pools {
 			code := copyOf(p.Command)
 			if code == nil {
 				continue
 			}
-			mendCopy(ctx, code, h.logger)
+			mendCopy(ctx, code, logger)
 			mends := code.Mends()
 			if p.Settings.Sandbox != "" && mends > seen[p.Name] {
 				// A sandbox has only the folders that existed at its start. The engine logs a failure.
-				_ = h.engine.Reload(ctx, p.Name, host.ReloadOptions{})
+				_ = engine.Reload(ctx, p.Name, host.ReloadOptions{})
 			}
 			seen[p.Name] = mends
 		}

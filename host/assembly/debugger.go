@@ -5,6 +5,8 @@ import (
 	"net"
 	"strconv"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/snakepit-go/snakepit/internal/config"
 )
 
@@ -31,16 +33,16 @@ func withTimeForBreakpoints(src config.Sources) config.Sources {
 }
 
 // warnOfDebugger says why an editor may not reach the worker that runs a call. It's called before any worker starts.
-func (h *Host) warnOfDebugger(ctx context.Context) {
-	if port, err := strconv.ParseUint(h.cfg.Debugger, 10, 16); err != nil || port == 0 {
+func warnOfDebugger(ctx context.Context, cfg Config, set *settings, logger hclog.Logger) {
+	if port, err := strconv.ParseUint(cfg.Debugger, 10, 16); err != nil || port == 0 {
 		return // there is none, or it's a terminal
 	}
-	if h.set.hasSeveralWorkers() {
-		h.notify("an editor attaches to one worker, so its breakpoints miss the calls on the others: run one pool with one worker while you debug")
+	if set.hasSeveralWorkers() {
+		cfg.notify(logger, "an editor attaches to one worker, so its breakpoints miss the calls on the others: run one pool with one worker while you debug")
 	}
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort("127.0.0.1", h.cfg.Debugger))
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort("127.0.0.1", cfg.Debugger))
 	if err != nil {
-		h.notify("the debugger's port is taken, so a worker listens there only once it's free: " + err.Error())
+		cfg.notify(logger, "the debugger's port is taken, so a worker listens there only once it's free: "+err.Error())
 		return
 	}
 	_ = listener.Close() // it has had no connection

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/deploy"
 	"github.com/snakepit-go/snakepit/host/events"
@@ -23,13 +24,17 @@ import (
 
 // deployedPools implements deploy.Pools.
 type deployedPools struct {
-	h     *Host
-	mixed map[string]bool // the pools that may have workers of a switch that has failed; guarded by Host.configLock
+	applied  *appliedConfig
+	reloader *reloader
+	registry *cluster.Node
+	stranded *strandedSessions
+
+	mixed map[string]bool // the pools that may have workers of a switch that has failed; guarded by appliedConfig.lock
 }
 
 // Inspect implements deploy.Pools.
 func (d *deployedPools) Inspect(dir string) (names []string, err error) {
-	src := d.h.applied.Load().src
+	src := d.applied.Load().src
 	if src.Deployed, err = (deployment{Release: deploy.Release{Dir: dir}}).source(); err != nil {
 		return nil, err
 	}
@@ -56,25 +61,25 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 		step("building the environment of pool " + pool)
 		return func() {}
 	})
-	next, err := d.h.loadRelease(building, r)
+	next, err := d.applied.loadRelease(building, r)
 	if err != nil {
 		return nil, err
 	}
-	abandoned := d.h.abandonedPools(next)
+	abandoned := d.abandonedPools(next)
 	if len(abandoned) > 0 && r.ProtectsSessions {
 		e := errdefs.New(errdefs.StartFailed, "%s", strings.Join(abandoned, "; "))
 		e.Hint = "keep the pool under its name, close those sessions, or pass --protect-sessions=false"
 		return nil, e
 	}
 	warnings = append(abandoned, next.deployWarnings()...)
-	for _, pool := range missingFrom(namesOf(next.pools), d.h.poolNames()) {
+	for _, pool := range missingFrom(namesOf(next.pools), d.reloader.engine.Pools()) {
 		if warnings, err = d.checkJobs(ctx, r, pool, nil, warnings); err != nil {
 			return warnings, err
 		}
 	}
 	for _, p := range d.changedPools(next) {
 		step("trying a worker of pool " + p.Name)
-		trial, lacksGPU, err := d.h.tryPool(ctx, p, d.h.engine.CheckpointTrial(ctx, p.Name))
+		trial, lacksGPU, err := tryPool(ctx, d.reloader.launcher, p, d.reloader.engine.CheckpointTrial(ctx, p.Name))
 		if lacksGPU && err != nil && ctx.Err() == nil && !adaptercode.IsBroken(err) {
 			warnings = append(warnings, fmt.Sprintf("no GPU is free, and without one a worker of pool %s doesn't start, so no checkpoint is tried: %v", p.Name, err))
 			continue
@@ -88,7 +93,7 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 		if err != nil {
 			return warnings, err
 		}
-		d.h.noteStranded(r.Bundle, trial)
+		d.stranded.note(d.registry, r.Bundle, trial)
 		// The record keeps only the first warnings.
 		warnings = slices.Concat(trial.warnings(), warnings, d.sharedTools(next, p.Name, trial.tools), d.changedTools(r, p.Name, trial.tools))
 	}
@@ -98,12 +103,12 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 // checkJobs refuses tools with a wrong schedule, and those that a pool's waiting jobs don't fit.
 // For a release that protects nothing, that becomes the first warning.
 func (d *deployedPools) checkJobs(ctx context.Context, r deploy.Release, pool string, tools []driver.Tool, warnings []string) ([]string, error) {
-	if err := d.h.jobs.CheckSchedules(pool, tools); err != nil && r.ProtectsSessions {
+	if err := d.reloader.jobs.CheckSchedules(pool, tools); err != nil && r.ProtectsSessions {
 		return warnings, err
 	} else if err != nil {
 		warnings = slices.Insert(warnings, 0, errdefs.Of(err).Message)
 	}
-	misfits := d.h.misfits(ctx, pool, d.h.engine.Tools(pool), tools)
+	misfits := describeMisfits(ctx, d.reloader.jobs, pool, d.reloader.engine.Tools(pool), tools)
 	switch {
 	case misfits == "":
 		return warnings, nil
@@ -118,7 +123,7 @@ func (d *deployedPools) checkJobs(ctx context.Context, r deploy.Release, pool st
 // changedPools lists the pools that get other code.
 func (d *deployedPools) changedPools(next settings) []pool.Config {
 	return slices.DeleteFunc(slices.Clone(next.pools), func(p pool.Config) bool {
-		now, _ := d.h.applied.Load().pool(p.Name)
+		now, _ := d.applied.Load().pool(p.Name)
 		return reflect.DeepEqual(now.Command, p.Command)
 	})
 }
@@ -129,7 +134,7 @@ func (d *deployedPools) checkRoom(ctx context.Context, r deploy.Release, next se
 		return nil
 	}
 	for _, p := range d.changedPools(next) {
-		if err := d.h.engine.CheckCheckpointRoom(ctx, p.Name); err != nil {
+		if err := d.reloader.engine.CheckCheckpointRoom(ctx, p.Name); err != nil {
 			e := errdefs.New(errdefs.DiskFull, "%s", err)
 			e.Hint = "make room on the disk or raise max_memory_store, close those sessions, or pass --protect-sessions=false"
 			return e
@@ -140,7 +145,7 @@ func (d *deployedPools) checkRoom(ctx context.Context, r deploy.Release, next se
 
 // sharedTools warns if a pool of the host's own configuration has one of a deployed pool's tools.
 func (d *deployedPools) sharedTools(next settings, pool string, tools []driver.Tool) []string {
-	for _, other := range d.h.engine.Tools("") {
+	for _, other := range d.reloader.engine.Tools("") {
 		_, stays := next.pool(other.Pool)
 		isOwn := stays && other.Pool != pool && !next.deployed.Has(other.Pool)
 		if isOwn && slices.ContainsFunc(tools, func(t driver.Tool) bool { return t.Name == other.Name }) {
@@ -153,12 +158,12 @@ func (d *deployedPools) sharedTools(next settings, pool string, tools []driver.T
 
 // changedTools warns if a pool loses a tool, or gets one that another pool has now.
 func (d *deployedPools) changedTools(r deploy.Release, pool string, tools []driver.Tool) (warnings []string) {
-	now := d.h.engine.Tools("")
+	now := d.reloader.engine.Tools("")
 	var lost, taken []string
 	for _, t := range now {
 		willHave := slices.ContainsFunc(tools, func(next driver.Tool) bool { return next.Name == t.Name })
 		has := slices.ContainsFunc(now, func(own driver.OfferedTool) bool { return own.Name == t.Name && own.Pool == pool })
-		isDeployed := r.Has(t.Pool) || d.h.applied.Load().deployed.Has(t.Pool)
+		isDeployed := r.Has(t.Pool) || d.applied.Load().deployed.Has(t.Pool)
 		switch {
 		case t.Pool == pool && !willHave:
 			lost = append(lost, t.Name)
@@ -178,13 +183,12 @@ func (d *deployedPools) changedTools(r deploy.Release, pool string, tools []driv
 // Switch implements deploy.Pools. New pools come before the code that may call them. Without new pools,
 // old pools go after the code that has called them.
 func (d *deployedPools) Switch(ctx context.Context, r deploy.Release, warn func(string)) error {
-	h := d.h
-	release, err := h.lockConfig(ctx)
+	release, err := d.applied.lock(ctx)
 	if err != nil {
 		return err
 	}
 	defer release()
-	next, err := h.loadRelease(ctx, r)
+	next, err := d.applied.loadRelease(ctx, r)
 	if err == nil {
 		err = d.checkRoom(ctx, r, next) // Other nodes' turns may have taken long.
 	}
@@ -192,8 +196,8 @@ func (d *deployedPools) Switch(ctx context.Context, r deploy.Release, warn func(
 		return err
 	}
 	replace := func(ctx context.Context, pools []pool.Config) error { return d.replaceWorkers(ctx, pools, warn) }
-	steps := []func(context.Context, []pool.Config) error{replace, h.changePools}
-	if len(missingFrom(h.poolNames(), namesOf(next.pools))) > 0 {
+	steps := []func(context.Context, []pool.Config) error{replace, d.reloader.changePools}
+	if len(missingFrom(d.reloader.engine.Pools(), namesOf(next.pools))) > 0 {
 		slices.Reverse(steps)
 	}
 	for _, step := range steps {
@@ -201,17 +205,17 @@ func (d *deployedPools) Switch(ctx context.Context, r deploy.Release, warn func(
 			return err
 		}
 	}
-	h.logNewWarnings(h.applied.Load().loaded, next.loaded)
-	next.releaseCopies(h.applied.Swap(&next).pools)
-	h.noteNewWorkers()
-	h.telemetry.Emit(events.Event{Kind: events.ConfigReloaded, Detail: fmt.Sprintf("deployed version: %d", r.Number)})
+	d.applied.logNewWarnings(d.applied.Load().loaded, next.loaded)
+	next.releaseCopies(d.applied.Swap(&next).pools)
+	d.reloader.unloadable.noteNewWorkers()
+	d.reloader.telemetry.Emit(events.Event{Kind: events.ConfigReloaded, Detail: fmt.Sprintf("deployed version: %d", r.Number)})
 	return nil
 }
 
 // replaceWorkers reconfigures the pools that the engine has. A pool whose reload ends early gets its
 // former command back, but keeps the workers that were replaced. The next call replaces those.
 func (d *deployedPools) replaceWorkers(ctx context.Context, pools []pool.Config, warn func(string)) error {
-	changes, err := d.h.engine.Reconfigure(ctx, pools)
+	changes, err := d.reloader.engine.Reconfigure(ctx, pools)
 	for _, c := range changes {
 		warn(c.Warning)
 		if c.Reload {
@@ -227,7 +231,7 @@ func (d *deployedPools) replaceWorkers(ctx context.Context, pools []pool.Config,
 		if !d.mixed[p.Name] {
 			continue
 		}
-		if err := d.h.engine.Reload(ctx, p.Name, opts); err != nil {
+		if err := d.reloader.engine.Reload(ctx, p.Name, opts); err != nil {
 			return err
 		}
 	}
@@ -235,58 +239,18 @@ func (d *deployedPools) replaceWorkers(ctx context.Context, pools []pool.Config,
 	return nil
 }
 
-// loadRelease is buildRelease, with the files as they were deployed. The folder that the host runs in
-// already stays as it is, since its workers may be using what they have written.
-func (h *Host) loadRelease(ctx context.Context, r deploy.Release) (next settings, err error) {
-	now := h.applied.Load().deployed
-	if r.Dir == "" || r.Dir == now.Dir {
-		return h.buildRelease(ctx, r)
-	}
-	build := now.store.BuildAfresh
-	if r.Bundle == now.Bundle { // Its build has failed. The host ran it before, or restored its files at the first try.
-		build = now.store.Build
-	}
-	err = build(r, func() (err error) {
-		next, err = h.buildRelease(ctx, r)
-		return err
-	})
-	return next, err
-}
-
-// buildRelease returns the settings in force with another release, and builds its environments. A pool
-// that neither release has stays as it runs, whatever has become of its files.
-func (h *Host) buildRelease(ctx context.Context, r deploy.Release) (settings, error) {
-	was := h.applied.Load()
-	next, err := mergeSources(was.src, was.over, deployment{r, was.deployed.store})
-	if err != nil {
-		return next, err
-	}
-	h.applyLogPolicy(next)
-	changes := func(pool string) bool { return r.Has(pool) || was.deployed.Has(pool) }
-	for _, p := range next.loaded.Pools {
-		if !changes(p.Name) {
-			next.loaded = next.loaded.WithPoolOf(was.loaded, p.Name)
-			continue
-		}
-		if err := next.addPool(h.cfg, p); err != nil {
-			return next, err
+// abandonedPools has a sentence for each pool that next lacks, and in which sessions have a memory.
+func (d *deployedPools) abandonedPools(next settings) (warnings []string) {
+	withMemory := map[string]int{}
+	for _, row := range d.registry.Memories().Rows() {
+		if row.Exists() {
+			withMemory[row.Pool]++
 		}
 	}
-	if next, err = withEnvironments(ctx, h.cfg, next); err != nil {
-		return next, err
-	}
-	next.pools = append(next.pools, slices.DeleteFunc(slices.Clone(was.pools), func(p pool.Config) bool { return changes(p.Name) })...)
-	return next, next.checkOpenFiles(maxOpenFiles())
-}
-
-// deployWarnings lists the warnings about the deployed file, and about its pools' environments.
-func (s *settings) deployWarnings() (all []string) {
-	for _, w := range s.loaded.Warnings {
-		pool, ofEnvironment := strings.CutPrefix(w.Key, "pool ")
-		ofFile := w.Origin.Kind == config.FromFile && w.Origin.Name == s.src.Deployed.File
-		if ofFile || ofEnvironment && s.deployed.Has(pool) {
-			all = append(all, w.String())
+	for _, pool := range missingFrom(namesOf(next.pools), d.reloader.engine.Pools()) {
+		if count := withMemory[pool]; count > 0 {
+			warnings = append(warnings, fmt.Sprintf("the new version lacks pool %s, so the calls of its sessions would fail (%d with a memory)", pool, count))
 		}
 	}
-	return all
+	return warnings
 }

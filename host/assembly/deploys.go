@@ -9,11 +9,14 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/snakepit-go/snakepit/cluster/link"
+	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/deploy"
 	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/defaults"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/internal/envbuilder"
 )
 
 // openDeploys makes the reconciler, and loads a version that was deployed while the host didn't run. The
@@ -23,9 +26,10 @@ func (h *Host) openDeploys(ctx context.Context) error {
 		return nil
 	}
 	cfg := deploy.Config{
-		Registry: h.registry, Store: h.set.deployed.store, Pools: &deployedPools{h: h, mixed: map[string]bool{}},
-		Runs: h.set.deployed.Release, Logger: h.logger.Named("deploy"), Redact: h.logPolicy.Redact,
-		FailingPools: h.failingPools, OnEnd: h.auditRollout,
+		Registry: h.registry, Store: h.set.deployed.store,
+		Pools: &deployedPools{applied: h.applied, reloader: h.reloader, registry: h.registry, stranded: &h.stranded, mixed: map[string]bool{}},
+		Runs:  h.set.deployed.Release, Logger: h.logger.Named("deploy"), Redact: h.logPolicy.Redact,
+		FailingPools: h.failingPools, OnEnd: h.audit.recordRollout,
 	}
 	if h.node == nil {
 		cfg.Alone = cmp.Or(h.set.host.Node, defaults.Node)
@@ -45,44 +49,41 @@ func (h *Host) openDeploys(ctx context.Context) error {
 // startWith replaces the release in the settings of a host that has no engine yet.
 func (h *Host) startWith(ctx context.Context, r deploy.Release) error {
 	defer h.announceWait()()
-	next, err := h.loadRelease(ctx, r)
+	next, err := h.applied.loadRelease(ctx, r)
 	if err != nil {
 		return err
 	}
-	h.logNewWarnings(h.set.loaded, next.loaded)
+	h.applied.logNewWarnings(h.set.loaded, next.loaded)
 	h.set.src, h.set.deployed = next.src, next.deployed
 	h.set.replacePools(next)
 	h.telemetry.SetPools(namesOf(next.pools))
 	return nil
 }
 
-// followDeploys runs the reconciler until ctx ends or the host begins to stop.
-func (h *Host) followDeploys(ctx context.Context) {
-	if h.deploys == nil {
-		return
-	}
-	ctx, release := h.untilShutdown(ctx)
+// followDeploys runs the reconciler once all of needs are closed, until ctx ends or the host begins to stop.
+func followDeploys(ctx context.Context, deploys *deploy.Reconciler, stop *stopSignal, needs ...<-chan struct{}) {
+	ctx, release := stop.untilShutdown(ctx)
 	defer release()
-	for _, needed := range []<-chan struct{}{h.engine.Seated(), h.registry.Ready()} {
+	for _, needed := range needs {
 		select {
 		case <-needed:
 		case <-ctx.Done():
 			return
 		}
 	}
-	h.deploys.Run(ctx)
+	deploys.Run(ctx)
 }
 
 // awaitPools blocks until the pools with which the host starts have their workers.
-func (h *Host) awaitPools(ctx context.Context) error {
+func awaitPools(ctx context.Context, set *settings, engine *host.Host, observe envbuilder.Observer, logger hclog.Logger) error {
 	group, ctx := errgroup.WithContext(ctx)
-	for _, name := range namesOf(h.set.pools) {
+	for _, name := range namesOf(set.pools) {
 		group.Go(func() error {
-			if h.set.deployed.Has(name) {
-				return h.awaitDeployedPool(ctx, name)
+			if set.deployed.Has(name) {
+				return awaitDeployedPool(ctx, engine, observe, logger, name)
 			}
-			err := h.engine.ReadyPool(ctx, name, 0)
-			if slices.Contains(h.poolNames(), name) {
+			err := engine.ReadyPool(ctx, name, 0)
+			if slices.Contains(engine.Pools(), name) {
 				return err
 			}
 			return nil // A reload has removed the pool meanwhile.
@@ -92,25 +93,14 @@ func (h *Host) awaitPools(ctx context.Context) error {
 }
 
 // awaitDeployedPool doesn't fail for a pool that can't start, since only a running host can be rolled back.
-func (h *Host) awaitDeployedPool(ctx context.Context, name string) error {
-	ended := h.builds.observer(name) // systemd's time for the start is reckoned from the host's own pools alone.
+func awaitDeployedPool(ctx context.Context, engine *host.Host, observe envbuilder.Observer, logger hclog.Logger, name string) error {
+	ended := observe(name) // systemd's time for the start is reckoned from the host's own pools alone.
 	defer ended()
-	err := h.engine.ReadyPool(ctx, name, 0)
+	err := engine.ReadyPool(ctx, name, 0)
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	h.logger.Error("a deployed pool can't start; the host goes on, and keeps trying", "pool", name, "error", err)
-	return nil
-}
-
-// checkDeployed fails while the host lacks the pools that are deployed.
-func (h *Host) checkDeployed() error {
-	if d := h.applied.Load().deployed; d.IsWithheld() {
-		return errdefs.New(errdefs.NoWorkers, "this node doesn't run the deployed version %d yet: `snakepit status` says why", d.Number)
-	}
-	if h.deploys.MustGiveWay(h.applied.Load().deployed.Release) {
-		return errdefs.New(errdefs.NoWorkers, "this node has missed a deploy, and is catching up")
-	}
+	logger.Error("a deployed pool can't start; the host goes on, and keeps trying", "pool", name, "error", err)
 	return nil
 }
 

@@ -39,9 +39,9 @@ type loadFailure struct {
 }
 
 // tryPool runs the trial of a pool, without devices if the old workers have them all.
-func (h *Host) tryPool(ctx context.Context, p pool.Config, checkpoints *durability.Trial) (t *poolTrial, lacksGPU bool, err error) {
+func tryPool(ctx context.Context, launcher driver.Launcher, p pool.Config, checkpoints *durability.Trial) (t *poolTrial, lacksGPU bool, err error) {
 	spec := driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
-	t = &poolTrial{launcher: h.launcher, spec: spec, checkpoints: checkpoints}
+	t = &poolTrial{launcher: launcher, spec: spec, checkpoints: checkpoints}
 	err = t.run(ctx)
 	_, lacksGPU = errors.AsType[adaptercode.ShortageError](err)
 	if lacksGPU {

@@ -5,15 +5,16 @@ import (
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/internal/doors/edge"
+	"github.com/snakepit-go/snakepit/host/internal/doors/upgrade"
 	"github.com/snakepit-go/snakepit/internal/arrival"
 	"github.com/snakepit-go/snakepit/internal/config"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 // edgeConfig reads the knobs about proxies, browsers and JWTs. The loader has checked them with the same parsers.
-func (h *Host) edgeConfig() edge.Config {
-	k := h.set.host
-	cfg := edge.Config{AddressRate: k.HTTPAddressRate, AddressRequests: k.HTTPAddressMaxRequests, Port: h.http.port}
+func (s *settings) edgeConfig(port *upgrade.Port, records func() replicated.RecordStore) edge.Config {
+	k := s.host
+	cfg := edge.Config{AddressRate: k.HTTPAddressRate, AddressRequests: k.HTTPAddressMaxRequests, Port: port}
 	cfg.Proxies.Trusted, _ = arrival.ParseNetworks(k.HTTPTrustedProxies)
 	cfg.Proxies.Origin, cfg.Proxies.Prefix, _ = arrival.ParsePublic(k.HTTPPublicURL)
 	cfg.Origins, _ = arrival.ParseOrigins(k.HTTPCORSOrigins)
@@ -25,8 +26,8 @@ func (h *Host) edgeConfig() edge.Config {
 	switch {
 	case k.JWTKeys == "" || strings.Contains(k.JWTKeys, "://"):
 		cfg.JWT.KeysURL = k.JWTKeys
-	case h.set.loaded.Origin("jwt_keys").Kind == config.FromFile && !filepath.IsAbs(k.JWTKeys):
-		cfg.JWT.KeysFile = filepath.Join(h.set.loaded.Folder(), k.JWTKeys)
+	case s.loaded.Origin("jwt_keys").Kind == config.FromFile && !filepath.IsAbs(k.JWTKeys):
+		cfg.JWT.KeysFile = filepath.Join(s.loaded.Folder(), k.JWTKeys)
 	default:
 		cfg.JWT.KeysFile = k.JWTKeys
 	}
@@ -35,7 +36,7 @@ func (h *Host) edgeConfig() edge.Config {
 		cfg.JWT.Audiences = []string{public, public + "/", public + "/mcp"}
 	}
 	if k.ClusterListen != "" {
-		cfg.Records = func() replicated.RecordStore { return h.registry.Records() }
+		cfg.Records = records
 	}
 	return cfg
 }

@@ -51,9 +51,10 @@ func (s *settings) setUp(ctx context.Context, cfg Config, i int, upgrade bool) (
 	if err != nil || spec.Python == "" {
 		return environment.Environment{}, err
 	}
-	if _, isShipped := s.shippedCode(cfg, s.knobsOf(i)); !isShipped {
+	p := s.knobsOf(i)
+	if _, isShipped := s.shippedCode(cfg, p); !isShipped {
 		if !spec.Named && !spec.NamesPackages() { // The Python has the SDK here, and may lack it where the setup is used.
-			spec = s.withUVProject(ctx, s.knobsOf(i), spec)
+			spec = s.withUVProject(ctx, p, spec, s.uvProjectOf(p, spec))
 		}
 		spec.Setup, spec.Upgrade = true, upgrade
 	}

@@ -25,8 +25,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/doors/web"
 	"github.com/snakepit-go/snakepit/host/internal/engine/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/logging"
-	"github.com/snakepit-go/snakepit/internal/backups"
-	"github.com/snakepit-go/snakepit/internal/bucket"
+	"github.com/snakepit-go/snakepit/internal/discover"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/internal/joining"
@@ -39,64 +38,55 @@ import (
 
 // Host is a host inside this program. It implements snakepit.Caller.
 type Host struct {
-	cfg      Config
-	set      settings // the settings that the host was started with
-	logger   hclog.Logger
-	dirs     *datadir.Dirs
-	ledger   *ledger.Ledger
-	registry *cluster.Node // nil: in memory
-	node     *node.Node    // nil: the host isn't a node of a cluster
-	engine   *host.Host
-	record   Record
-
-	launcher *restoringLauncher
-	listener *sockets.Listener // nil: no API
-	shared   *socket.Shared    // the socket of the knob socket; nil: none
-	watchers []watched
-	builds   runningBuilds
-	deploys  *deploy.Reconciler   // nil: the host takes no deploys
-	journal  *keptresults.Journal // nil: results stay in memory
-	backups  *backups.Schedule    // nil: none are written to a folder
-	memory   hostMemory
-	jobs     *storedjobs.Layer
-
-	bucket atomic.Pointer[bucket.Writer] // nil: the host can write to no bucket, or is starting
-
-	telemetry *telemetry.Hub
-	web       *web.Server   // nil: no HTTP listener
-	probes    *probesServer // nil: no listener for health checks
-	http      httpUpgrade
-	activity  activity.Server
-	tokens    hostTokens
+	// prepare sets these.
+	cfg       Config
+	set       settings // the settings that the host was started with
+	applied   *appliedConfig
+	logger    hclog.Logger
 	logPolicy *logging.Policy
-	auditing  sync.Mutex // held while the audit log is written
-
-	caller    *inprocess.Caller
+	dirs      *datadir.Dirs
+	record    Record
+	shared    *socket.Shared       // the socket of the knob socket; nil: none
+	probes    *probesServer        // nil: no listener for health checks
+	inherited *upgrade.Inheritance // nil: the host doesn't take over from another process
+	audit     *auditLog
+	stranded  strandedSessions
+	upgrader  upgrader
+	activity  activity.Server
 	buffers   putbuffer.Set
-	complete  chan struct{}                     // closed when every pool has its workers
-	inherited *upgrade.Inheritance              // nil: the host doesn't take over from another process
-	upgrading atomic.Bool                       // Upgrade is starting a successor, or has started one
-	successor atomic.Pointer[upgrade.Successor] // nil: no process takes over
-	starting  sync.Mutex                        // held while Upgrade waits for the new process
-	heirless  atomic.Bool                       // no process may take over any more
 
-	detaches       atomic.Bool           // Detach has begun the stop, and the workers can outlive the host
-	queueLeftJobs  func(context.Context) // nil: the last host didn't detach
-	leftJobsQueued chan struct{}         // closed when runLeftJobs has returned
+	// openParts sets these.
+	telemetry  *telemetry.Hub
+	http       httpUpgrade
+	web        *web.Server // nil: no HTTP listener
+	ledger     *ledger.Ledger
+	launcher   *restoringLauncher
+	node       *node.Node    // nil: the host isn't a node of a cluster
+	registry   *cluster.Node // nil: in memory
+	memory     hostMemory
+	tokens     hostTokens
+	overrides  *overrideStore
+	unloadable *unloadableRetry
+	reloader   *reloader
+	deploys    *deploy.Reconciler // nil: the host takes no deploys
+	jobs       *storedjobs.Layer
+	engine     *host.Host
+	watchers   *watchers
+	health     *healthChecks
+	journal    *keptresults.Journal // nil: results stay in memory
+	leftJobs   *leftJobs
+	lastCalls  *lastCalls
+	caller     *inprocess.Caller
+	listener   *sockets.Listener // nil: no API
 
-	quit     chan struct{} // closed by the first Shutdown
-	quitOnce sync.Once
+	backups atomic.Pointer[backupWriter] // nil until launchParts; a node reads it earlier
+
+	complete chan struct{} // closed when every pool has its workers
+	stop     *stopSignal
+	detaches atomic.Bool        // Detach has begun the stop, and the workers can outlive the host
 	force    context.CancelFunc // kills the workers at once
-
-	done chan struct{}
-	err  error // set before done is closed
-
-	reloading sync.Mutex               // held by ReloadConfig
-	applied   atomic.Pointer[settings] // the settings in force; the host's own knobs remain those of set
-
-	configLock       chan struct{} // capacity 1: held while applied changes
-	overridesChanged chan struct{} // capacity 1: the overrides of pools may have changed
-	addedWatchers    chan watched  // of pools that ReloadConfig adds
+	done     chan struct{}
+	err      error // set before done is closed
 }
 
 // Start is embed.Start, which has its description.
@@ -126,21 +116,21 @@ func start(ctx context.Context, cfg Config, set settings, health *probesServer) 
 	if err := h.awaitPredecessor(ctx); err != nil {
 		return nil, errors.Join(err, h.shared.GiveBack(h.inherited.Shared), h.dirs.CloseLocks())
 	}
-	h.warnOfDebugger(ctx)
+	warnOfDebugger(ctx, h.cfg, &h.set, h.logger)
 	if err := h.openParts(ctx); err != nil {
 		return nil, errors.Join(err, h.abandon(ctx))
 	}
 	h.launchParts(ctx)
 	h.attachProbes()
 	err = h.ready(ctx)
-	if ctx.Err() == nil {
-		err = errors.Join(h.refuseUnwatched(), err)
+	if ctx.Err() == nil && h.inherited == nil { // After an upgrade the workers may be older than the list of imports.
+		err = errors.Join(h.watchers.refuseUnwatched(&h.set), err)
 	}
 	if err != nil {
 		return nil, errors.Join(err, h.Close()) // Shutdown(ctx) would kill the workers if ctx has ended the start.
 	}
 	close(h.complete)
-	h.awaitLeftJobs(ctx)
+	h.leftJobs.await(ctx)
 	return h, nil
 }
 
@@ -151,7 +141,7 @@ func (h *Host) ready(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ready := make(chan error, 1)
-	waiting.Go(func() { ready <- h.awaitPools(ctx) })
+	waiting.Go(func() { ready <- awaitPools(ctx, &h.set, h.engine, h.stop.builds.observer, h.logger) })
 	select {
 	case err := <-ready:
 		return err
@@ -166,13 +156,8 @@ func (h *Host) awaitPredecessor(ctx context.Context) error {
 	if h.inherited == nil {
 		return nil
 	}
-	if err := h.refuseToCloseOpenPort(ctx); err != nil {
-		return errors.Join(err, h.inherited.Listener.Close())
-	}
-	if err := h.tryChangedPools(ctx); err != nil {
-		return errors.Join(err, h.inherited.Listener.Close())
-	}
-	if err := h.askForPort(ctx); err != nil {
+	checks := upgradeChecks{inherited: h.inherited, set: &h.set, dirs: h.dirs, logger: h.logger}
+	if err := checks.run(ctx, h.mayHandPortOn()); err != nil {
 		return errors.Join(err, h.inherited.Listener.Close())
 	}
 	for _, p := range h.set.pools {
@@ -229,22 +214,25 @@ func prepare(ctx context.Context, cfg Config, set settings) (*Host, error) {
 			PID: os.Getpid(), Node: set.host.Node, Socket: d.Socket(), StartedAt: time.Now(),
 			Version: cmp.Or(cfg.Version, version()), DataDir: d.Data(), OwnProcess: cfg.Successor != nil,
 		},
-		complete: make(chan struct{}), leftJobsQueued: make(chan struct{}), quit: make(chan struct{}), done: make(chan struct{}),
-		configLock: make(chan struct{}, 1), overridesChanged: make(chan struct{}, 1), addedWatchers: make(chan watched),
+		complete: make(chan struct{}), stop: &stopSignal{begun: make(chan struct{})}, done: make(chan struct{}),
 	}
-	h.keepRecentLog()
-	h.builds.observer = envbuilder.ObserverOf(ctx)
+	if set.hasPage() { // The page's journal gets a copy of the log, before any part has the logger.
+		h.activity.Journal.Redact = policy.RedactField
+		h.logger = h.activity.Journal.Tee(logger)
+	}
+	h.stop.builds.observer = envbuilder.ObserverOf(ctx)
 	identify(&h.record)
-	if h.shared, err = h.openSharedSocket(); err != nil {
+	if h.shared, err = openSharedSocket(set.loaded, cfg.Serve, in); err != nil {
 		if in != nil {
 			return nil, errors.Join(err, d.CloseLocks())
 		}
 		return nil, errors.Join(err, d.Close())
 	}
-	h.onOverrides(nil) // followOverrides checks them once, whether or not they change
-	h.applied.Store(&h.set)
-	h.applyLogPolicy(set)
-	h.logWarnings(set.loaded.Warnings)
+	h.applied = newAppliedConfig(cfg, &h.set, h.logger, policy)
+	h.audit = &auditLog{path: d.InData("audit.log"), logger: h.logger}
+	h.stranded.applied, h.upgrader.host = h.applied, h
+	h.applied.applyLogPolicy(set)
+	h.applied.logWarnings(set.loaded.Warnings)
 	return h, nil
 }
 
@@ -254,7 +242,7 @@ func (s *settings) dataDir(cfg Config) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return InstanceDir(base, cmp.Or(cfg.Instance, s.host.Instance))
+	return discover.InstanceDir(base, cmp.Or(cfg.Instance, s.host.Instance))
 }
 
 // openDirs locks the host's folders, or takes over the locks that it has inherited.
@@ -277,7 +265,7 @@ func (h *Host) Wait(ctx context.Context) error {
 
 // Shutdown is embed.Host.Shutdown, which has its description.
 func (h *Host) Shutdown(ctx context.Context) error {
-	h.beginShutdown()
+	h.stop.begin()
 	select {
 	case <-h.done:
 	case <-ctx.Done():
@@ -286,9 +274,6 @@ func (h *Host) Shutdown(ctx context.Context) error {
 	}
 	return h.err
 }
-
-// beginShutdown lets run end the host. It doesn't block.
-func (h *Host) beginShutdown() { h.quitOnce.Do(func() { close(h.quit) }) }
 
 // Close is embed.Host.Close, which has its description.
 func (h *Host) Close() error { return h.Shutdown(context.Background()) }

@@ -14,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/config"
 	"github.com/snakepit-go/snakepit/internal/crashes"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -40,8 +41,9 @@ func (h *Host) openHTTP(ctx context.Context) (err error) {
 		return err
 	}
 	cfg := webConfig(h.set.loaded)
-	cfg.Dir, cfg.Tokens, cfg.MaxConnections = h.dirs.Data(), h.dirs.InData(access.Folder), h.httpConnections()
-	cfg.Edge, cfg.AwaitsSeed = h.edgeConfig(), h.set.host.ClusterListen != ""
+	cfg.Dir, cfg.Tokens, cfg.MaxConnections = h.dirs.Data(), h.dirs.InData(access.Folder), h.applied.httpConnections()
+	records := func() replicated.RecordStore { return h.registry.Records() } // The registry opens after the listener.
+	cfg.Edge, cfg.AwaitsSeed = h.set.edgeConfig(h.http.port, records), h.set.host.ClusterListen != ""
 	h.web, err = web.Listen(ctx, cfg, h.logger.Named("http"))
 	return err
 }
@@ -68,7 +70,7 @@ func (h *Host) serveHTTP(ctx context.Context) {
 	if port := h.http.port; port != nil {
 		ctx = carry.With(ctx, port.Carrier)
 	}
-	predecessors.Go(func() { h.servePredecessors(ctx) })
+	predecessors.Go(func() { h.http.servePredecessors(ctx, h.complete) })
 	routes, background := h.httpRoutes()
 	for _, run := range background {
 		parts.Go(func() { run(ctx) })
@@ -104,5 +106,5 @@ func (h *Host) httpRoutes() (routes []web.Route, background []func(context.Conte
 		}
 	}
 	view := &page.Page{Engine: h.engine}
-	return slices.Concat(routes, view.Routes(), h.activityRoutes(), web.Monitoring(h.telemetry.Handler(), h.readiness)), []func(context.Context){mcp.Run, view.Run}
+	return slices.Concat(routes, view.Routes(), h.activityRoutes(), web.Monitoring(h.telemetry.Handler(), h.health.readiness)), []func(context.Context){mcp.Run, view.Run}
 }

@@ -3,23 +3,16 @@ package assembly
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/storedjobs"
-	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
 	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
-	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/driver"
-	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
-	"github.com/snakepit-go/snakepit/internal/jobwire"
-	"github.com/snakepit-go/snakepit/internal/names"
-	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -42,7 +35,8 @@ func (h *Host) newStoredJobs(engine *host.Host, lookups jobs.Lookups) jobs.Store
 			Log: h.logger.Named("jobs"), AllNodesAreCurrent: func() bool { return h.node == nil || h.registry.Overview().Level >= jobsFormatLevel },
 		},
 		Owner:    func() string { return h.registry.Overview().Cluster },
-		MayStart: h.mayStartJobs, Token: h.tokenNamed, CheckRoom: h.checkRoomForJob, Audit: h.auditJobs,
+		MayStart: h.mayStartJobs, Token: h.tokens.byName, Audit: h.audit.recordJobs,
+		CheckRoom: func(bytes int) error { return checkRoomForJob(h.dirs.Data(), bytes) },
 	}
 	if h.registry != nil {
 		cfg.Store.Node = h.registry.ID()
@@ -58,48 +52,18 @@ func (h *Host) newStoredJobs(engine *host.Host, lookups jobs.Lookups) jobs.Store
 	return h.jobs
 }
 
-// misfits says which waiting jobs don't fit a pool's tools after a change, or why that isn't known; empty: all fit.
-func (h *Host) misfits(ctx context.Context, pool string, before []driver.OfferedTool, after []driver.Tool) string {
-	text, err := h.jobs.Misfits(ctx, pool, before, after)
+// describeMisfits says which waiting jobs don't fit a pool's tools after a change, or why that isn't known; empty: all fit.
+func describeMisfits(ctx context.Context, stored *storedjobs.Layer, pool string, before []driver.OfferedTool, after []driver.Tool) string {
+	text, err := stored.Misfits(ctx, pool, before, after)
 	if err != nil {
 		return fmt.Sprintf("the tools of pool %s change, and its waiting jobs can't be checked: %s", pool, errdefs.MessageOf(err))
 	}
 	return text
 }
 
-// reloadBesideJobs reloads a pool. If waiting jobs don't fit its tools afterwards, its last step is told again with that warning.
-func (h *Host) reloadBesideJobs(ctx context.Context, name string, opts host.ReloadOptions) error {
-	before, last := h.engine.Tools(name), poolstatus.ReloadProgress{Pool: name}
-	tell := func(step poolstatus.ReloadProgress) {
-		last = step
-		if opts.Progress != nil {
-			opts.Progress(step)
-		}
-	}
-	err := h.reloadPool(ctx, name, host.ReloadOptions{Progress: tell})
-	last.Worker, last.Warning = "", h.warnOfMisfits(ctx, name, before)
-	if last.Warning != "" {
-		tell(last)
-	}
-	return err
-}
-
-// warnOfMisfits logs and returns the misfits of a pool that had some tools before a reload.
-func (h *Host) warnOfMisfits(ctx context.Context, pool string, before []driver.OfferedTool) string {
-	var after []driver.Tool
-	for _, t := range h.engine.Tools(pool) {
-		after = append(after, t.Tool)
-	}
-	text := h.misfits(ctx, pool, before, after)
-	if text != "" {
-		h.logger.Error(text)
-	}
-	return text
-}
-
 // mayStartJobs is false until Start returns, and once this host or node hands its work on.
 func (h *Host) mayStartJobs() bool {
-	if !pool.IsDone(h.complete) || h.stopping() {
+	if !pool.IsDone(h.complete) || h.stop.hasBegun() {
 		return false
 	}
 	return h.node == nil || (!h.node.HasDrain() && h.registry.LeaseLeft() > 0 && !h.registry.Behind())
@@ -121,7 +85,7 @@ func (h *Host) awaitRunningJobs(ctx context.Context) {
 
 // stopNotice says which jobs a stop waits for; empty: none.
 func (h *Host) stopNotice() string {
-	if !h.stopping() || h.isDetaching() || h.Heir() != 0 {
+	if !h.stop.hasBegun() || h.isDetaching() || h.Heir() != 0 {
 		return ""
 	}
 	awaited := h.jobs.Awaited()
@@ -132,64 +96,8 @@ func (h *Host) stopNotice() string {
 	return fmt.Sprintf("the host stops when its running jobs have ended, or after %s: %s; a second signal or `snakepit stop --force` cuts them off", longest, awaited)
 }
 
-// awaitJobsOf lets the running jobs of some pools finish while the host serves, and begins no further ones there.
-func (h *Host) awaitJobsOf(ctx context.Context, pools []string) error {
-	h.jobs.HoldPools(pools)
-	var hasEnded bool
-	awaitFact(ctx, func() bool {
-		hasEnded = h.jobs.RunningIn(pools) == 0
-		return hasEnded
-	})
-	if !hasEnded {
-		return errdefs.Ended(ctx, "while the upgrade waited for the running jobs of the pools that it changes; this host goes on")
-	}
-	return nil
-}
-
-// leaveRunningJobs does for stored jobs in an upgrade what the API does for its clients' calls. Otherwise the engine would wait
-// for the jobs, and all new calls with it.
-func (h *Host) leaveRunningJobs(ctx context.Context, overdue time.Time) {
-	if h.jobs.Running() == 0 {
-		return
-	}
-	ctx, cancel := context.WithDeadline(ctx, overdue)
-	defer cancel()
-	awaitFact(ctx, func() bool { return h.jobs.Running() == 0 || h.Heir() == 0 || h.engine.Handover().LeaveCalls() }) //nolint:contextcheck // The save hooks have a time of their own.
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		h.engine.Handover().LeaveOverdueCalls() //nolint:contextcheck // as above
-	}
-}
-
-func (h *Host) auditJobs(ctx context.Context, action string, r jobwire.Request, err error) {
-	target := rpc.Target{Session: names.Cut(r.Session), Jobs: map[string]string{}}
-	for name, value := range map[string]string{"state": string(r.State), "tool": r.Tool, "prefix": r.Prefix} {
-		if value != "" {
-			target.Jobs[name] = names.Cut(value)
-		}
-	}
-	for name, at := range map[string]int64{"since": r.Since, "until": r.Until} {
-		if at != 0 {
-			target.Jobs[name] = jobwire.Time(at).UTC().Format(time.RFC3339)
-		}
-	}
-	if r.Caller != "" {
-		target.Tokens = []string{names.Cut(r.Caller)}
-	}
-	h.audit(ctx, action, target, err)
-}
-
-func (h *Host) tokenNamed(name string) (*access.Principal, error) {
-	if name == identity.Console {
-		return access.NewPrincipal(access.Token{Name: name, Role: access.Operate}), nil
-	}
-	if h.tokens.store == nil {
-		return nil, access.Unauthenticated("this host has no tokens")
-	}
-	return h.tokens.store.ByName(name)
-}
-
-func (h *Host) checkRoomForJob(bytes int) error {
-	d := datadir.DiskOf(h.dirs.Data())
+func checkRoomForJob(dataDir string, bytes int) error {
+	d := datadir.DiskOf(dataDir)
 	if d.Size == 0 || d.Free >= diskReserve+2*uint64(bytes) { //nolint:gosec // It's a length. The WAL has a second copy.
 		return nil
 	}

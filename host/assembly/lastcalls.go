@@ -8,6 +8,10 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/internal/files"
 )
 
@@ -23,40 +27,44 @@ func lastCallsHeader(generation, term uint64) []byte {
 	return fmt.Appendf(nil, "format %d generation %d term %d\n", lastCallsFormat, generation, term)
 }
 
-// keepsLastCalls is false for a node of a cluster, whose sessions may be used elsewhere while it's away.
-func (h *Host) keepsLastCalls() bool { return h.registry != nil && h.node == nil }
+// lastCalls passes the times of the sessions' last calls from one start to the next.
+type lastCalls struct {
+	path     string        // empty: the host has no data directory
+	registry *cluster.Node // nil also for a node of a cluster, whose sessions may be used elsewhere while it's away
+	engine   *host.Host
+	logger   hclog.Logger
+}
 
-// leaveLastCalls writes the file for the next start. The engine has ended.
-func (h *Host) leaveLastCalls(ctx context.Context) {
-	if !h.keepsLastCalls() {
+// leave writes the file for the next start. The engine has ended.
+func (l *lastCalls) leave(ctx context.Context) {
+	if l.registry == nil {
 		return
 	}
-	calls, err := h.engine.Handover().LastCalls(context.WithoutCancel(ctx))
+	calls, err := l.engine.Handover().LastCalls(context.WithoutCancel(ctx))
 	if err == nil && calls != nil {
-		now := h.registry.Overview()
+		now := l.registry.Overview()
 		content := append(lastCallsHeader(now.Generation, now.Term+1), calls...)
-		err = files.Replace(h.dirs.InData(lastCallsFile), content, files.Options{Sync: files.SyncNothing}) // An empty file is ignored.
+		err = files.Replace(l.path, content, files.Options{Sync: files.SyncNothing}) // An empty file is ignored.
 	}
 	if err != nil {
-		h.logger.Warn("the next start won't know how long the sessions have been idle", "error", err)
+		l.logger.Warn("the next start won't know how long the sessions have been idle", "error", err)
 	}
 }
 
-// takeLastCalls gives the engine the file if it's meant for this start, and removes it.
-func (h *Host) takeLastCalls(ctx context.Context) {
-	path := h.dirs.InData(lastCallsFile)
-	content, err := os.ReadFile(path)
-	if path == "" || errors.Is(err, fs.ErrNotExist) {
+// take gives the engine the file if it's meant for this start, and removes it.
+func (l *lastCalls) take(ctx context.Context) {
+	content, err := os.ReadFile(l.path)
+	if l.path == "" || errors.Is(err, fs.ErrNotExist) {
 		return
 	}
-	err = errors.Join(err, os.Remove(path))
-	if err == nil && h.keepsLastCalls() {
-		now := h.registry.Overview()
+	err = errors.Join(err, os.Remove(l.path))
+	if err == nil && l.registry != nil {
+		now := l.registry.Overview()
 		if calls, isForThisStart := bytes.CutPrefix(content, lastCallsHeader(now.Generation, now.Term)); isForThisStart {
-			err = h.engine.Handover().TakeLastCalls(ctx, calls)
+			err = l.engine.Handover().TakeLastCalls(ctx, calls)
 		}
 	}
 	if err != nil {
-		h.logger.Warn("it isn't known how long the sessions were idle under the last host", "error", err)
+		l.logger.Warn("it isn't known how long the sessions were idle under the last host", "error", err)
 	}
 }

@@ -16,12 +16,12 @@ const (
 )
 
 // linger blocks while the process has HTTP connections after an upgrade. ctx ends with the last of them.
-func (h *Host) linger(ctx context.Context) {
-	port := h.http.port
+func (u *httpUpgrade) linger(ctx context.Context) {
+	port := u.port
 	var tending sync.WaitGroup
-	tending.Go(func() { h.tendCalls(ctx) })
+	tending.Go(func() { u.tendCalls(ctx) })
 	defer tending.Wait()
-	defer h.http.end()
+	defer u.end()
 	lastCall := time.Now()
 	awaitFact(ctx, func() bool {
 		if port.Carrier.Running() > 0 {
@@ -32,25 +32,16 @@ func (h *Host) linger(ctx context.Context) {
 }
 
 // tendCalls makes one more round after ctx has ended, for the callers that were the last to leave.
-func (h *Host) tendCalls(ctx context.Context) {
+func (u *httpUpgrade) tendCalls(ctx context.Context) {
 	for ctx.Err() == nil {
 		select {
 		case <-time.After(tendEvery):
 		case <-ctx.Done():
 		}
 		round, cancel := context.WithTimeout(context.WithoutCancel(ctx), tendEvery)
-		h.http.port.Carrier.Tend(round)
+		u.port.Carrier.Tend(round)
 		cancel()
 	}
-}
-
-// isSuperseded reports whether this process only finishes HTTP requests, and host.json names another.
-func (h *Host) isSuperseded() bool {
-	if !h.http.port.HasLeft() {
-		return false
-	}
-	record, err := ReadRecord(h.dirs.Data())
-	return err == nil && record.PID != h.record.PID
 }
 
 // awaitFact blocks until something holds, or ctx ends.

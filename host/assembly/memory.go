@@ -4,8 +4,12 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"sync/atomic"
 
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
 	"github.com/snakepit-go/snakepit/internal/registry"
 )
@@ -19,24 +23,20 @@ type hostMemory struct {
 	store  *memorystore.Store // nil until openMemory
 	server memorystore.Server // answers other nodes
 	local  *registry.Local    // the registry of a private host; nil: the host has a data directory
-
-	newWorkers    chan struct{} // capacity 1; see noteNewWorkers
-	stranded      atomic.Pointer[[]strandedSession]
-	backupWarning atomic.Pointer[string] // nil: the latest scheduled backup has all that it was to include
 }
 
 // keepMemoryOfLostLog saves the checkpoints from the store's collector if the registry has lost its log, and with it
 // the records of the latest checkpoints.
-func (h *Host) keepMemoryOfLostLog() {
-	if h.registry == nil || !h.registry.HasLostLog() {
+func keepMemoryOfLostLog(registry *cluster.Node, dirs *datadir.Dirs, logger hclog.Logger) {
+	if registry == nil || !registry.HasLostLog() {
 		return
 	}
-	kept, err := h.dirs.KeepMemory()
+	kept, err := dirs.KeepMemory()
 	switch {
 	case err != nil:
-		h.logger.Error("the registry has lost its log, and the checkpoints that it no longer names can't be kept", "error", err)
+		logger.Error("the registry has lost its log, and the checkpoints that it no longer names can't be kept", "error", err)
 	case kept != "":
-		h.logger.Error("the registry has lost its log, so the checkpoints of sessions are kept in a second folder; remove it when you don't need them", "folder", kept)
+		logger.Error("the registry has lost its log, so the checkpoints of sessions are kept in a second folder; remove it when you don't need them", "folder", kept)
 	}
 }
 
@@ -56,41 +56,41 @@ func (h *Host) openMemory() {
 	if h.node != nil {
 		cfg.Cluster = h.node.MemoryCluster()
 	}
-	h.memory.store, h.memory.newWorkers = memorystore.New(cfg), make(chan struct{}, 1)
+	h.memory.store = memorystore.New(cfg)
 	h.memory.server.Bind(h.memory.store)
 	if h.node != nil {
 		h.node.UseMemoryStore(h.memory.store)
 	}
 }
 
-// memoryUsage has the store's figures for the metrics.
-func (h *Host) memoryUsage() memorystore.Usage {
-	usage := h.memory.store.Usage()
-	census, _ := h.memory.store.Census()
+// usage has the store's figures for the metrics.
+func (m *hostMemory) usage() memorystore.Usage {
+	usage := m.store.Usage()
+	census, _ := m.store.Census()
 	usage.Missing = census.Missing
 	return usage
 }
 
-// memoryWarnings counts the sessions whose checkpoint has too few copies or none, or can't be loaded.
-func (h *Host) memoryWarnings() (all []string) {
-	census, _ := h.memory.store.Census()
+// warnings counts the sessions whose checkpoint has too few copies or none, or can't be loaded.
+func (m *hostMemory) warnings(engine *host.Host, stranded string) (all []string) {
+	census, _ := m.store.Census()
 	if census.Missing > 0 {
 		all = append(all, fmt.Sprintf("no node that is up has the memory of %d of the sessions: `snakepit sessions` shows them under TROUBLE", census.Missing))
 	}
 	if census.Short > 0 {
 		all = append(all, fmt.Sprintf("the memory of %d of the sessions has fewer than %d live copies: see `snakepit cluster status`", census.Short, census.Wanted))
 	}
-	if text := h.strandedWarning(); text != "" {
-		all = append(all, text)
+	if stranded != "" {
+		all = append(all, stranded)
 	}
 	if census.Unloadable == 0 { // MemoryStats reads all sessions.
 		return all
 	}
-	if text, hint := h.engine.MemoryStats().UnloadableWarning(); text != "" {
+	if text, hint := engine.MemoryStats().UnloadableWarning(); text != "" {
 		all = append(all, text+": "+hint)
 	}
 	return all
 }
 
-// evacuateMemory gives other nodes the checkpoints that only this node has.
-func (h *Host) evacuateMemory(ctx context.Context) error { return h.memory.store.Evacuate(ctx) }
+// evacuate gives other nodes the checkpoints that only this node has.
+func (m *hostMemory) evacuate(ctx context.Context) error { return m.store.Evacuate(ctx) }

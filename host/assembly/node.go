@@ -3,6 +3,9 @@ package assembly
 import (
 	"cmp"
 	"context"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/node"
@@ -12,6 +15,9 @@ import (
 	"github.com/snakepit-go/snakepit/internal/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
+
+// defaultTLSFolder is in the data directory, and has a node's certificates unless tls_dir is set.
+const defaultTLSFolder = "tls"
 
 // openNode opens the cluster's port and the node's registry. It blocks until the registry has
 // caught up, or has waited in vain for a majority. After an error, closeFiles closes what is open.
@@ -31,7 +37,7 @@ func (h *Host) openNode(ctx context.Context) (err error) {
 	if err := h.node.AwaitQuorum(ctx); err != nil {
 		return err
 	}
-	if !h.hasName() {
+	if !h.set.hasName() {
 		h.set.host.Node, h.record.Node = h.registry.ID(), h.registry.ID()
 	}
 	return nil
@@ -39,34 +45,21 @@ func (h *Host) openNode(ctx context.Context) (err error) {
 
 func (h *Host) nodeConfig() node.Config {
 	return node.Config{
-		Knobs: h.set.host, Named: h.hasName(), Version: h.record.Version, Machine: h.machine(),
-		SecretFile: h.set.loaded.ClusterSecretPath(), DefaultTLSDir: h.defaultTLSDir(), NamedByMachine: h.set.loaded.Origin("node").Kind == config.Derived,
+		Knobs: h.set.host, Named: h.set.hasName(), Version: h.record.Version, Machine: h.set.machine(),
+		SecretFile: h.set.loaded.ClusterSecretPath(), DefaultTLSDir: h.dirs.InData(defaultTLSFolder), NamedByMachine: h.set.loaded.Origin("node").Kind == config.Derived,
 		Dir: h.dirs.Registry(), RunBases: h.dirs.RunBases(), Launcher: h.launcher.Launcher, Logger: h.logger,
-		OnEvent: h.telemetry.ClusterEvent, OnOverrides: h.onOverrides, Upgrading: h.upgrading.Load, StopHost: h.beginShutdown,
-		Services: h.registerPeerServices, FailingPools: h.failingPools, Reports: h.clusterReports, Evacuate: h.evacuateMemory,
+		OnEvent: h.telemetry.ClusterEvent, OnOverrides: h.applied.onOverrides, Upgrading: h.upgrader.upgrading.Load, StopHost: h.stop.begin,
+		Services: h.registerPeerServices, FailingPools: h.failingPools, Reports: h.clusterReports, Evacuate: h.memory.evacuate,
 	}
 }
-
-// refuseToCloseOpenPort ends an upgrade that would cut this node off, while the predecessor still serves.
-func (h *Host) refuseToCloseOpenPort(ctx context.Context) error {
-	err := node.CheckUpgrade(ctx, node.Config{
-		Knobs: h.set.host, Dir: h.dirs.Registry(), SecretFile: h.set.loaded.ClusterSecretPath(), DefaultTLSDir: h.defaultTLSDir(),
-	})
-	if err != nil {
-		h.inherited.Refuse("", errdefs.Of(err))
-	}
-	return err
-}
-
-func (h *Host) defaultTLSDir() string { return h.dirs.InData("tls") }
 
 // hasName reports whether the configuration names the host. The default name is the
 // same on all hosts, so a node of a cluster can't use it.
-func (h *Host) hasName() bool { return !h.set.loaded.Origin("node").IsDefault() }
+func (s *settings) hasName() bool { return !s.loaded.Origin("node").IsDefault() }
 
-func (h *Host) machine() driver.MachineID {
+func (s *settings) machine() driver.MachineID {
 	return driver.MachineID{
-		Machine: cmp.Or(h.set.host.MachineID, proc.MachineID()), Boot: proc.BootID(), PIDNamespace: proc.PIDNamespace(),
+		Machine: cmp.Or(s.host.MachineID, proc.MachineID()), Boot: proc.BootID(), PIDNamespace: proc.PIDNamespace(),
 	}
 }
 
@@ -112,4 +105,15 @@ func (h *Host) announceWait() (withdraw func()) {
 		return func() {}
 	}
 	return joining.Announce(h.record)
+}
+
+// pauseNode tells the other nodes that this node restarts within a time, so that they leave its
+// sessions to its next start.
+func pauseNode(ctx context.Context, n *node.Node, logger hclog.Logger, within time.Duration) {
+	if n == nil {
+		return
+	}
+	if err := n.Pause(ctx, within); err != nil {
+		logger.Warn("other nodes may take over this node's sessions meanwhile", "error", err)
+	}
 }

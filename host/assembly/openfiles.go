@@ -44,24 +44,24 @@ func (s *settings) maxClients(limit int) int {
 
 // maxClients returns a function that tells how many clients the API may have. It returns nil where
 // the system has no limit of open files.
-func (h *Host) maxClients() func() int {
+func (a *appliedConfig) maxClients() func() int {
 	limit := maxOpenFiles()
 	if limit == 0 {
 		return nil
 	}
-	return func() int { return h.applied.Load().maxClients(limit) - h.httpConnections() }
+	return func() int { return a.Load().maxClients(limit) - a.httpConnections() }
 }
 
 // httpConnections is the HTTP listener's share of the clients that may be connected.
-func (h *Host) httpConnections() int {
+func (a *appliedConfig) httpConnections() int {
 	const most = 1024
 	limit := maxOpenFiles()
 	switch {
-	case h.set.host.HTTPListen == "":
+	case a.started.host.HTTPListen == "":
 		return 0
 	case limit == 0:
 		return most
 	default:
-		return min(h.applied.Load().maxClients(limit)/2, most)
+		return min(a.Load().maxClients(limit)/2, most)
 	}
 }

@@ -15,12 +15,12 @@ const outdatedText = "the workers keep their packages, and the pool's requiremen
 
 // reportOutdatedEnvironments logs each pool whose workers have other packages than a new start
 // would give them. An empty name stands for all pools.
-func (h *Host) reportOutdatedEnvironments(ctx context.Context, name string) {
-	next, err := loadWithDeployment(h.cfg, h.overrides(), h.applied.Load().deployed)
+func (r *reloader) reportOutdatedEnvironments(ctx context.Context, name string) {
+	next, err := loadWithDeployment(r.cfg, r.overrides.known(), r.applied.Load().deployed)
 	if err != nil {
 		return // A reload of workers doesn't need the configuration, and ReloadConfig reports its errors.
 	}
-	now := h.applied.Load()
+	now := r.applied.Load()
 	for i, p := range next.pools {
 		if name != "" && p.Name != name {
 			continue
@@ -30,11 +30,11 @@ func (h *Host) reportOutdatedEnvironments(ctx context.Context, name string) {
 		case ctx.Err() != nil:
 			return
 		case err != nil:
-			h.reportOutdated(p.Name, "the workers keep their packages: "+err.Error())
+			r.cfg.notify(r.logger, "the workers keep their packages: "+err.Error(), "pool", p.Name)
 		case now.isOutdated(p.Name, env):
-			h.reportOutdated(p.Name, outdatedText)
+			r.cfg.notify(r.logger, outdatedText, "pool", p.Name)
 		case env.Warning != "" && !now.hasWarned(env.Warning):
-			h.reportOutdated(p.Name, env.Warning)
+			r.cfg.notify(r.logger, env.Warning, "pool", p.Name)
 		}
 	}
 }
@@ -53,5 +53,3 @@ func (s *settings) isOutdated(name string, wanted environment.Environment) bool 
 func (s *settings) hasWarned(text string) bool {
 	return slices.ContainsFunc(s.loaded.Warnings, func(w config.Warning) bool { return w.Text == text })
 }
-
-func (h *Host) reportOutdated(pool, text string) { h.notify(text, "pool", pool) }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
 	"github.com/snakepit-go/snakepit/internal/config"
 	"github.com/snakepit-go/snakepit/internal/names"
@@ -28,25 +29,7 @@ func (h *Host) SetPoolOverrides(ctx context.Context, pool string, knobs map[stri
 	if err := h.refuseEnded(); err != nil {
 		return nil, err
 	}
-	if len(knobs) == 0 {
-		return nil, errdefs.New(errdefs.InvalidArguments, "no knob is given")
-	}
-	if err := h.checkPool(pool); err != nil {
-		return nil, err
-	}
-	added, err := config.ReadOverrides(pool, knobs)
-	if err != nil {
-		return nil, err
-	}
-	var set []config.Override
-	err = h.changeOverrides(ctx, pool, func(former map[string]string) (map[string]string, error) {
-		next := map[string]string{}
-		maps.Copy(next, former)
-		maps.Copy(next, added)
-		set, err = h.checkOverrides(pool, former, next)
-		return next, err
-	})
-	return set, err
+	return h.overrides.set(ctx, pool, knobs)
 }
 
 // UnsetPoolOverrides is embed.Host.UnsetPoolOverrides, which has its description.
@@ -54,9 +37,47 @@ func (h *Host) UnsetPoolOverrides(ctx context.Context, pool string, knobs ...str
 	if err := h.refuseEnded(); err != nil {
 		return nil, err
 	}
-	err = h.changeOverrides(ctx, pool, func(former map[string]string) (map[string]string, error) {
+	return h.overrides.unset(ctx, pool, knobs...)
+}
+
+// PoolOverrides is embed.Host.PoolOverrides, which has its description.
+func (h *Host) PoolOverrides() (all []config.Override) { return h.overrides.list() }
+
+// overrideStore checks and stores the knobs that are set for all hosts of the cluster.
+type overrideStore struct {
+	registry  *cluster.Node // nil: the host can't store overrides
+	applied   *appliedConfig
+	hasQuorum func() bool
+}
+
+// set adds knobs to the overrides of a pool.
+func (s *overrideStore) set(ctx context.Context, pool string, knobs map[string]string) ([]config.Override, error) {
+	if len(knobs) == 0 {
+		return nil, errdefs.New(errdefs.InvalidArguments, "no knob is given")
+	}
+	if err := s.checkPool(pool); err != nil {
+		return nil, err
+	}
+	added, err := config.ReadOverrides(pool, knobs)
+	if err != nil {
+		return nil, err
+	}
+	var set []config.Override
+	err = s.update(ctx, pool, func(former map[string]string) (map[string]string, error) {
+		next := map[string]string{}
+		maps.Copy(next, former)
+		maps.Copy(next, added)
+		set, err = s.check(pool, former, next)
+		return next, err
+	})
+	return set, err
+}
+
+// unset removes knobs from the overrides of a pool.
+func (s *overrideStore) unset(ctx context.Context, pool string, knobs ...string) (removed []string, err error) {
+	err = s.update(ctx, pool, func(former map[string]string) (map[string]string, error) {
 		if len(former) == 0 {
-			if err := h.checkPool(pool); err != nil {
+			if err := s.checkPool(pool); err != nil {
 				return nil, err
 			}
 		}
@@ -72,7 +93,7 @@ func (h *Host) UnsetPoolOverrides(ctx context.Context, pool string, knobs ...str
 				removed = append(removed, knob)
 			}
 		}
-		_, err = h.checkOverrides(pool, former, next)
+		_, err = s.check(pool, former, next)
 		return next, err
 	})
 	return removed, err
@@ -96,13 +117,13 @@ func selectKnobs(former map[string]string, knobs []string) (named []string, err 
 	return slices.Compact(named), nil
 }
 
-// PoolOverrides is embed.Host.PoolOverrides, which has its description.
-func (h *Host) PoolOverrides() (all []config.Override) {
-	if h.registry == nil {
+// list returns all overrides, with their effect on this host.
+func (s *overrideStore) list() (all []config.Override) {
+	if s.registry == nil {
 		return nil
 	}
-	now := h.applied.Load().loaded
-	over := h.registry.PoolOverrides()
+	now := s.applied.Load().loaded
+	over := s.registry.PoolOverrides()
 	for _, pool := range slices.Sorted(maps.Keys(over)) {
 		all = append(all, overridesOf(now, pool, over[pool])...)
 	}
@@ -123,13 +144,13 @@ func overridesOf(c *config.Config, pool string, knobs map[string]string) (all []
 }
 
 // checkPool fails where no live host has the pool.
-func (h *Host) checkPool(pool string) error {
+func (s *overrideStore) checkPool(pool string) error {
 	known := map[string]bool{}
-	for _, p := range h.applied.Load().pools {
+	for _, p := range s.applied.Load().pools {
 		known[p.Name] = true
 	}
-	if h.registry != nil {
-		for _, t := range h.registry.NodeTools() {
+	if s.registry != nil {
+		for _, t := range s.registry.NodeTools() {
 			known[t.Pool] = known[t.Pool] || t.Pool != ""
 		}
 	}
@@ -141,24 +162,24 @@ func (h *Host) checkPool(pool string) error {
 	return e
 }
 
-// changeOverrides replaces a pool's overrides by what change makes of them. It calls
+// update replaces a pool's overrides by what change makes of them. It calls
 // change again when another host has changed them meanwhile.
-func (h *Host) changeOverrides(ctx context.Context, pool string, change func(former map[string]string) (map[string]string, error)) error {
-	if h.registry == nil {
+func (s *overrideStore) update(ctx context.Context, pool string, change func(former map[string]string) (map[string]string, error)) error {
+	if s.registry == nil {
 		e := errdefs.New(errdefs.Conflict, "this host has no data directory, so it can't store overrides")
 		e.Hint = "start it with a data directory: --data-dir DIR"
 		return e
 	}
 	for range overrideTries {
-		if err := h.awaitConsistent(ctx); err != nil {
+		if err := s.awaitConsistent(ctx); err != nil {
 			return err
 		}
-		former := h.registry.PoolOverrides()[pool]
+		former := s.registry.PoolOverrides()[pool]
 		next, err := change(former)
 		if err != nil || maps.Equal(former, next) {
 			return err
 		}
-		err = h.registry.ChangePoolOverride(ctx, pool, former, next)
+		err = s.registry.ChangePoolOverride(ctx, pool, former, next)
 		if errdefs.ReasonOf(err) != errdefs.Conflict {
 			return err
 		}
@@ -168,10 +189,10 @@ func (h *Host) changeOverrides(ctx context.Context, pool string, change func(for
 
 // awaitConsistent waits, for at most consistentWait, until this node knows all
 // overrides that were set before.
-func (h *Host) awaitConsistent(ctx context.Context) error {
+func (s *overrideStore) awaitConsistent(ctx context.Context) error {
 	asking, cancel := context.WithTimeout(ctx, consistentWait)
 	defer cancel()
-	err := h.registry.Consistent(asking)
+	err := s.registry.Consistent(asking)
 	if err == nil || asking.Err() == nil || ctx.Err() != nil {
 		return err
 	}
@@ -180,11 +201,11 @@ func (h *Host) awaitConsistent(ctx context.Context) error {
 	return e
 }
 
-// checkOverrides returns the effect of next, a pool's overrides, on this host. It
+// check returns the effect of next, a pool's overrides, on this host. It
 // refuses what this host can't apply, except for overrides of former that it couldn't
 // apply before either. A pool that this host doesn't have isn't checked.
-func (h *Host) checkOverrides(pool string, former, next map[string]string) ([]config.Override, error) {
-	src := h.applied.Load().src
+func (s *overrideStore) check(pool string, former, next map[string]string) ([]config.Override, error) {
+	src := s.applied.Load().src
 	was, err := load(src, config.Overrides{pool: former})
 	if err != nil {
 		return nil, err
@@ -219,4 +240,14 @@ func failedBefore(was *config.Config, pool string, o config.Override, former map
 		return false
 	}
 	return !overridesOf(was, pool, map[string]string{o.Knob: value})[0].Holds
+}
+
+// known returns the knobs that are set for all hosts of the cluster. They are unknown
+// to a node that hasn't found a majority since it started: it uses its own
+// configuration.
+func (s *overrideStore) known() config.Overrides {
+	if s.registry == nil || !s.hasQuorum() {
+		return nil
+	}
+	return s.registry.PoolOverrides()
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/node"
+	"github.com/snakepit-go/snakepit/host/internal/doors/inprocess"
 	"github.com/snakepit-go/snakepit/internal/crashes"
 	"github.com/snakepit-go/snakepit/internal/ledger"
 	"github.com/snakepit-go/snakepit/internal/registry"
@@ -47,30 +48,36 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 	if err := h.openHTTPAuthority(); err != nil {
 		return err
 	}
-	h.keepMemoryOfLostLog()
+	keepMemoryOfLostLog(h.registry, h.dirs, h.logger)
 	h.openMemory()
 	h.openTokens()
+	h.makeReloader()
 	if err := h.openDeploys(ctx); err != nil {
 		return err
 	}
 	if h.engine, err = h.newEngine(); err != nil {
 		return err
 	}
-	h.activity.Bind(h.engine)
+	h.bindEngine()
 	h.openResults()
 	if h.inherited != nil {
 		h.engine.Handover().TakeDeparted(h.inherited.TakeSessions())
 	}
-	h.attachPort()
-	h.openLeftJobs()
-	h.takeLastCalls(ctx)
-	h.caller = h.newCaller()
+	h.http.attach(h.engine)
+	h.leftJobs = &leftJobs{path: filepath.Join(h.dirs.Run(), jobsFile), engine: h.engine, logger: h.logger, queued: make(chan struct{})}
+	h.leftJobs.open()
+	h.lastCalls = &lastCalls{path: h.dirs.InData(lastCallsFile), engine: h.engine, logger: h.logger}
+	if h.node == nil {
+		h.lastCalls.registry = h.registry
+	}
+	h.lastCalls.take(ctx)
+	h.caller = &inprocess.Caller{Engine: h.engine, Refuse: h.refuseEnded}
 	if h.node != nil {
 		if err := h.node.Bind(ctx, h.engine); err != nil {
 			return err
 		}
 	}
-	if err := h.openWatchers(); err != nil {
+	if err := h.watchers.open(&h.set); err != nil {
 		return err
 	}
 	return h.listen()
@@ -88,9 +95,34 @@ func (h *Host) openRegistry(ctx context.Context) (err error) {
 	}
 	h.registry, err = cluster.Open(ctx, cluster.Config{
 		Dir: h.dirs.Registry(), Node: h.set.host.Node, MaxSessions: h.set.host.MaxSessions, Logger: h.logger,
-		OnOverrides: h.onOverrides,
+		OnOverrides: h.applied.onOverrides,
 	})
 	return err
+}
+
+// makeReloader makes the parts that change pools. It precedes the engine, whose pools depend on deploys and overrides.
+func (h *Host) makeReloader() {
+	h.overrides = &overrideStore{registry: h.registry, applied: h.applied, hasQuorum: h.Quorum}
+	h.unloadable = &unloadableRetry{
+		registry: h.registry, launcher: h.launcher, applied: h.applied, stop: h.stop, logger: h.logger, newWorkers: make(chan struct{}, 1),
+	}
+	h.reloader = &reloader{
+		cfg: h.cfg, applied: h.applied, overrides: h.overrides, launcher: h.launcher, telemetry: h.telemetry,
+		unloadable: h.unloadable, stop: h.stop, logger: h.logger,
+	}
+}
+
+// bindEngine gives the new engine to the parts that were made before it, and makes those that only use it.
+func (h *Host) bindEngine() {
+	h.activity.Bind(h.engine)
+	h.watchers = &watchers{
+		cfg: h.cfg, runDir: h.dirs.Run(), engine: h.engine, stop: h.stop, logger: h.logger, reload: h.Reload, added: make(chan watched),
+	}
+	h.reloader.engine, h.reloader.jobs, h.reloader.watchers = h.engine, h.jobs, h.watchers
+	h.health = &healthChecks{
+		engine: h.engine, node: h.node, registry: h.registry, memory: h.memory.store, deploys: h.deploys, applied: h.applied,
+		refuseEnded: h.refuseEnded,
+	}
 }
 
 // registryDone is closed when the registry can't go on; nil for a registry in memory.
@@ -113,7 +145,11 @@ func (h *Host) lostPort() <-chan error {
 // next start. If the start was an upgrade and was cancelled, the workers end: an operator who stops
 // the new process wants the host to stop.
 func (h *Host) abandon(ctx context.Context) error {
-	errs := []error{h.watch(ended(ctx)), h.web.Close()}
+	var errs []error
+	if h.watchers != nil {
+		errs = append(errs, h.watchers.run(ended(ctx)))
+	}
+	errs = append(errs, h.web.Close())
 	h.http.port.Close()
 	if h.launcher != nil {
 		if h.inherited == nil || ctx.Err() == nil {
@@ -160,15 +196,15 @@ func (h *Host) launcherConfig() plugin.Config {
 		OrphanGrace: grace, StopAfter: k.StopAfter, ProbeTimeout: k.ProbeTimeout,
 		Isolated: k.Isolation == "pidns", NoCgroups: k.Cgroups == "off", Secret: k.JoinToken, Logger: h.logger, Output: h.cfg.Output,
 		Observer: h.telemetry, Debugger: h.cfg.Debugger, CrashDir: h.dirs.InData(crashes.Folder),
-		ResumeCalls: h.resumeWait() > 0, ResultTTL: k.ResultTTL, LossFile: h.dirs.InData("last-loss"),
+		ResumeCalls: h.set.resumeWait(h.record.DataDir) > 0, ResultTTL: k.ResultTTL, LossFile: h.dirs.InData("last-loss"),
 		StoreSocket: filepath.Join(h.dirs.Run(), memorySocket), Closed: new(append(h.dirs.RunBases(), ownPaths(h.set.loaded, h.dirs.Data())...)),
 	}
 }
 
 // resumeWait is how long calls wait for the next host; zero: they end with this one.
-func (h *Host) resumeWait() time.Duration {
-	if h.record.DataDir == "" || !h.set.host.ResumeCalls || runtime.GOOS != "linux" {
+func (s *settings) resumeWait(dataDir string) time.Duration {
+	if dataDir == "" || !s.host.ResumeCalls || runtime.GOOS != "linux" {
 		return 0
 	}
-	return h.set.host.OrphanGrace
+	return s.host.OrphanGrace
 }

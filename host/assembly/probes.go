@@ -24,7 +24,7 @@ func (s *settings) openProbes(ctx context.Context, cfg *Config) (*probesServer, 
 // attachProbes lets the engine answer the health checks.
 func (h *Host) attachProbes() {
 	if h.probes != nil {
-		h.probes.Attach(probesSource{Health: h.readiness, Metrics: h.telemetry.Handler(), Started: h.complete})
+		h.probes.Attach(probesSource{Health: h.health.readiness, Metrics: h.telemetry.Handler(), Started: h.complete})
 		h.logger.Info("health checks are served", "url", h.HealthURL())
 	}
 }

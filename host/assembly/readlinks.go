@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/snakepit-go/snakepit/internal/sandbox"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
@@ -16,15 +18,15 @@ const maxLinkSearch = 100_000
 
 // checkReadLinks searches each path that a sandbox may read for links, and again when the path is replaced.
 // It returns when ctx ends.
-func (h *Host) checkReadLinks(ctx context.Context) {
+func checkReadLinks(ctx context.Context, applied *appliedConfig, logger hclog.Logger) {
 	var known map[string]sandbox.View // by pool
 	for goesOn := true; goesOn; goesOn = sleep.For(ctx, sandbox.LookEvery) {
 		before := known
 		known = map[string]sandbox.View{}
-		for _, p := range h.applied.Load().pools {
+		for _, p := range applied.Load().pools {
 			if p.Settings.Sandbox != "" {
 				known[p.Name] = before[p.Name].Look(p.Settings.Sandbox)
-				h.warnOfLinks(ctx, p.Name, before[p.Name].Targets(), known[p.Name].Targets())
+				warnOfLinks(ctx, logger, p.Name, before[p.Name].Targets(), known[p.Name].Targets())
 			}
 		}
 	}
@@ -32,13 +34,13 @@ func (h *Host) checkReadLinks(ctx context.Context) {
 
 // warnOfLinks logs a link below a new target that leads out of all readable paths. Libraries that scan the folder
 // skip such a link, most of them without an error.
-func (h *Host) warnOfLinks(ctx context.Context, pool string, before, now sandbox.Targets) {
+func warnOfLinks(ctx context.Context, logger hclog.Logger, pool string, before, now sandbox.Targets) {
 	for path := range now {
 		if before[path] == now[path] {
 			continue
 		}
 		if link, target := linkOutOf(ctx, path, rootsOf(now)); link != "" {
-			h.logger.Warn("a link leads out of sandbox_read, so scans of its folder may miss data: add its target to that knob",
+			logger.Warn("a link leads out of sandbox_read, so scans of its folder may miss data: add its target to that knob",
 				"pool", pool, "link", link, "target", target)
 		}
 	}

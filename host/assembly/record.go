@@ -27,14 +27,6 @@ func InUse(dataDir string) (bool, error) { return datadir.InUse(dataDir) }
 // difference.
 func ReadRecord(dataDir string) (Record, error) { return discover.ReadRecord(dataDir) }
 
-// InstanceDir is the data directory of an instance: DIR/instances/NAME, or dir itself
-// if instance is empty. Errors: invalid_config for a name that isn't allowed, and for
-// an instance of no data directory.
-func InstanceDir(dir, instance string) (string, error) { return discover.InstanceDir(dir, instance) }
-
-// Instances lists the instances of a data directory.
-func Instances(dir string) []string { return discover.Instances(dir) }
-
 // LogDir is the folder of a data directory with the workers' logs: WORKER.log, and
 // WORKER.log.1 for the one before.
 func LogDir(dataDir string) string { return datadir.LogDir(dataDir) }

@@ -2,7 +2,6 @@ package assembly
 
 import (
 	"bytes"
-	"context"
 
 	"github.com/snakepit-go/snakepit/host/internal/engine/keptresults"
 )
@@ -26,11 +25,5 @@ func (h *Host) openResults() {
 	}
 	if err := kept.Import(bytes.NewReader(h.inherited.TakeResults())); err != nil {
 		h.logger.Warn("not all results came from the last process: calls that repeat their ids get outcome_unknown", "error", err)
-	}
-}
-
-func (h *Host) runJournal(ctx context.Context) {
-	if h.journal != nil {
-		h.journal.Run(ctx)
 	}
 }

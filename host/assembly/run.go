@@ -13,8 +13,7 @@ func (h *Host) launchParts(ctx context.Context) {
 	live := context.WithoutCancel(ctx)
 	forced, force := context.WithCancel(live)
 	h.force = force
-	h.backups = h.scheduleBackups()
-	h.bucket.Store(h.newBucketWriter())
+	h.backups.Store(h.newBackupWriter())
 	var all sync.WaitGroup
 	serving, endHTTP := context.WithCancel(forced)
 	h.http.end, h.http.forced = endHTTP, forced.Done()
@@ -37,7 +36,7 @@ func (h *Host) runWithHTTP(forced, serving context.Context) {
 		}
 	})
 	if h.http.port.HasLeft() {
-		h.linger(serving)
+		h.http.linger(serving)
 	}
 	listener.Wait()
 }
@@ -51,9 +50,11 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	launching, endLaunching := context.WithCancel(forced)
 	observing, endObserving := context.WithCancel(forced)
 	parts.Go(func() { h.telemetry.Run(observing, h.record.Node) })
-	parts.Go(func() { h.runJournal(launching) })
+	if h.journal != nil {
+		parts.Go(func() { h.journal.Run(launching) })
+	}
 	parts.Go(func() { h.memory.store.Run(launching) }) // It outlasts the engine, whose stop takes last checkpoints.
-	parts.Go(func() { h.followTokens(launching) })
+	parts.Go(func() { h.tokens.run(launching) })
 	parts.Go(func() {
 		defer endObserving()          // Telemetry ends after the last reports of workers.
 		_ = h.launcher.Run(launching) // it ends only with its context
@@ -63,28 +64,34 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	engineDone := make(chan error, 1)
 	parts.Go(func() { engineDone <- h.engine.Run(engineCtx) })
 
-	parts.Go(func() { _ = h.watch(engineCtx) }) // an error means that a watcher couldn't be closed
-	parts.Go(func() { h.pruneWorkerLogs(engineCtx) })
-	parts.Go(func() { h.keepRunFolder(engineCtx) })
-	parts.Go(func() { h.refreshRunFolder(engineCtx) })
-	parts.Go(func() { h.keepCopies(engineCtx) })
-	parts.Go(func() { h.followOverrides(engineCtx) })
-	parts.Go(func() { h.checkReadLinks(engineCtx) })
-	parts.Go(func() { h.runLeftJobs(engineCtx) })
+	parts.Go(func() { _ = h.watchers.run(engineCtx) }) // an error means that a watcher couldn't be closed
+	parts.Go(func() { pruneWorkerLogs(engineCtx, h.dirs.Logs(), h.ledger, h.engine) })
+	upkeep := &runFolderUpkeep{
+		dirs: h.dirs, launcher: h.launcher, listener: h.listener, engine: h.engine, watchers: h.watchers,
+		isUpgrading: h.upgrader.upgrading.Load, logger: h.logger,
+	}
+	parts.Go(func() { upkeep.keep(engineCtx) })
+	parts.Go(func() { upkeep.refresh(engineCtx) })
+	parts.Go(func() { keepCopies(engineCtx, h.applied, h.engine, h.logger) })
+	parts.Go(func() { h.reloader.followOverrides(engineCtx) })
+	parts.Go(func() { checkReadLinks(engineCtx, h.applied, h.logger) })
+	parts.Go(func() { h.leftJobs.run(engineCtx) })
 	h.jobs.Start()
 	parts.Go(func() { h.jobs.KeepSchedules(engineCtx) })
 	var deploying sync.WaitGroup
-	deploying.Go(func() { h.followDeploys(engineCtx) })
-	deploying.Go(func() { h.retryUnloadable(engineCtx) })
+	if h.deploys != nil {
+		deploying.Go(func() { followDeploys(engineCtx, h.deploys, h.stop, h.engine.Seated(), h.registry.Ready()) })
+	}
+	deploying.Go(func() { h.unloadable.run(engineCtx, h.engine, h.complete) })
 	if h.node != nil {
 		parts.Go(func() { h.node.Run(launching) })
 		parts.Go(func() { h.node.FollowDisk(engineCtx) })
 		parts.Go(func() { h.node.FollowDrain(engineCtx) })
 		parts.Go(func() { h.node.AwaitSpareVoter(engineCtx, h.complete) })
 	}
-	parts.Go(func() { h.runBucketBackups(engineCtx) })
-	if h.backups != nil {
-		parts.Go(func() { h.backups.Run(engineCtx) })
+	parts.Go(func() { h.backups.Load().runBucket(engineCtx) })
+	if schedule := h.backups.Load().schedule; schedule != nil {
+		parts.Go(func() { schedule.Run(engineCtx) })
 	}
 
 	apiCtx, endAPI := context.WithCancel(forced)
@@ -93,7 +100,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 
 	var err error
 	select {
-	case <-h.quit:
+	case <-h.stop.begun:
 		h.recordStopping("")
 		h.engine.NoteStop()
 		if h.Heir() == 0 {
@@ -120,7 +127,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 		endAPI()
 		err = errors.Join(err, <-apiDone)
 		apiDone <- nil
-		h.leaveRunningJobs(forced, overdue)
+		h.upgrader.leaveRunningJobs(forced, overdue)
 	}
 	endEngine() // The engine drains: running calls finish, and the API still sends their answers.
 	err = errors.Join(err, <-engineDone)
@@ -134,12 +141,12 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	endAPI()
 	err = errors.Join(err, <-apiDone)
 	h.jobs.Close()
-	if h.stopping() {
-		h.awaitStartingSuccessor()
+	if h.stop.hasBegun() {
+		h.upgrader.awaitStartingSuccessor()
 	}
 	// A worker on trial must be gone before the launcher leaves the others.
 	deploying.Wait()
-	if h.handsOver() && h.dirs.Restorations() == 0 { // No successor finds a shim whose socket was removed.
+	if h.upgrader.handsOver() && h.dirs.Restorations() == 0 { // No successor finds a shim whose socket was removed.
 		err = errors.Join(err, h.launcher.Leave(max(h.set.host.OrphanGrace, successorGrace)))
 	} else if h.isDetaching() && forced.Err() == nil {
 		err = errors.Join(err, h.endDetach(forced))
@@ -147,9 +154,9 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	endLaunching()
 	endHTTP()
 	parts.Wait()
-	h.leaveLastCalls(forced)
+	h.lastCalls.leave(forced)
 	if h.node != nil && h.http.port.HasLeft() {
 		h.node.KeepForwardedCalls()
 	}
-	h.err = errors.Join(err, h.closeFiles(), h.releaseSuccessor())
+	h.err = errors.Join(err, h.closeFiles(), h.upgrader.releaseSuccessor())
 }

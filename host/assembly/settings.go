@@ -2,7 +2,6 @@ package assembly
 
 import (
 	"cmp"
-	"fmt"
 	"os"
 	"runtime/debug"
 	"slices"
@@ -218,10 +217,10 @@ func (h *Host) engineConfig(l driver.Launcher) host.Config {
 		CallTimeout: k.CallTimeout, StreamTimeout: k.StreamTimeout, ShutdownTimeout: k.ShutdownTimeout, LeaveWait: k.UpgradeWait,
 		QuorumWait:  cluster.Patience(k.Timing, defaults.QuorumWait),
 		MaxSessions: k.MaxSessions, SessionSharePerToken: k.SessionSharePerToken,
-		ResumeWait: h.resumeWait(), ResultTTL: k.ResultTTL, ResultMemory: k.ResultMemory, OnCall: h.cfg.OnCall,
+		ResumeWait: h.set.resumeWait(h.record.DataDir), ResultTTL: k.ResultTTL, ResultMemory: k.ResultMemory, OnCall: h.cfg.OnCall,
 		MaxCallIDs: k.MaxCallIDs, IDsInMemory: k.CallIDs == "memory",
 		LaunchLimit: k.LaunchLimit, HostToolLimit: k.HostToolLimit,
-		Machine: h.machine(), SaveTimeout: k.SaveTimeout, SaveWait: h.set.loaded.StopWait(), MaxSaved: orNone(int(k.MaxSaved)), MoveWithoutSave: k.MoveWithoutSave,
+		Machine: h.set.machine(), SaveTimeout: k.SaveTimeout, SaveWait: h.set.loaded.StopWait(), MaxSaved: orNone(int(k.MaxSaved)), MoveWithoutSave: k.MoveWithoutSave,
 		DefaultCallTimeout: !choosesCallTimeout(h.set.loaded),
 		LacksMemory:        func() bool { return memory().IsShort() },
 	}
@@ -229,7 +228,7 @@ func (h *Host) engineConfig(l driver.Launcher) host.Config {
 	if h.http.port != nil {
 		cfg.Carrier = h.http.port.Carrier
 	}
-	if h.hasPage() {
+	if h.set.hasPage() {
 		cfg.OnFailure = h.activity.Journal.AddFailure
 	}
 	if h.registry != nil {
@@ -242,13 +241,6 @@ func (h *Host) engineConfig(l driver.Launcher) host.Config {
 		h.node.ConfigureEngine(&cfg)
 	}
 	return cfg
-}
-
-// logWarnings logs the warnings of a configuration.
-func (h *Host) logWarnings(warnings []config.Warning) {
-	for _, w := range warnings {
-		h.logger.Warn(fmt.Sprintf("configuration: %s", w))
-	}
 }
 
 // version is the module's version from the build information.

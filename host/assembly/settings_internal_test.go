@@ -210,11 +210,11 @@ func TestWorkersThatCouldNotBeReplacedStayThoseOfTheirPool(t *testing.T) {
 	with := func(path string, size int) settings {
 		return settings{loaded: &config.Config{}, pools: []pool.Config{{Name: "ml", Size: size, Command: driver.Command{Path: path}}}}
 	}
-	h := &Host{logger: hclog.NewNullLogger()}
 	old := with("old", 1)
-	h.applied.Store(&old)
-	failed := h.applyReload(with("bad", 2), []pool.Change{{Pool: "ml", Err: errdefs.New(errdefs.StartFailed, "no such file")}})
-	kept := h.keptPools(settings{})
+	r := &reloader{applied: &appliedConfig{}, logger: hclog.NewNullLogger()}
+	r.applied.Store(&old)
+	failed := r.applyReload(with("bad", 2), []pool.Change{{Pool: "ml", Err: errdefs.New(errdefs.StartFailed, "no such file")}})
+	kept := r.applied.keptPools(settings{})
 	if len(failed) != 1 || len(kept) != 1 || kept[0].Command.Path != "old" || kept[0].Size != 2 {
 		t.Errorf("%d failures, pools %+v; want the old command and the new size", len(failed), kept)
 	}

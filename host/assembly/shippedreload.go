@@ -13,28 +13,28 @@ import (
 )
 
 // reloadPool replaces the workers of one pool. Shipped code is unpacked as it is now.
-func (h *Host) reloadPool(ctx context.Context, name string, opts host.ReloadOptions) error {
+func (r *reloader) reloadPool(ctx context.Context, name string, opts host.ReloadOptions) error {
 	var moved pool.Change
 	var err error
-	now := h.applied.Load()
+	now := r.applied.Load()
 	running, _ := now.pool(name)
-	switch code, isShipped := now.shippedCodeOf(h.cfg, name); {
+	switch code, isShipped := now.shippedCodeOf(r.cfg, name); {
 	case isShipped:
-		moved, err = h.moveToNewCopy(ctx, name)
+		moved, err = r.moveToNewCopy(ctx, name)
 	case code.isPack && pack.IsCopy(venv.Of(running.Command.Path)): // The pack's file is gone.
 		err = code.check()
 	}
 	if err != nil {
-		h.logger.Error("the pool keeps its code", "pool", name, "error", err)
+		r.logger.Error("the pool keeps its code", "pool", name, "error", err)
 		if moved.Warning != "" && opts.Progress != nil {
 			opts.Progress(poolstatus.ReloadProgress{Pool: name, Warning: moved.Warning})
 		}
 		return err
 	}
 	if !moved.Reload {
-		return h.engine.Reload(ctx, name, opts)
+		return r.engine.Reload(ctx, name, opts)
 	}
-	for _, p := range h.engine.Status().Pools {
+	for _, p := range r.engine.Status().Pools {
 		if p.Name == name && opts.Progress != nil {
 			opts.Progress(poolstatus.ReloadProgress{Pool: name, Total: p.Ready, Replaced: p.Ready, Warning: moved.Warning})
 		}
@@ -43,36 +43,36 @@ func (h *Host) reloadPool(ctx context.Context, name string, opts host.ReloadOpti
 }
 
 // moveToNewCopy replaces a pool's workers if its shipped code has changed, and returns that change.
-func (h *Host) moveToNewCopy(ctx context.Context, name string) (moved pool.Change, err error) {
-	release, err := h.lockConfig(ctx)
+func (r *reloader) moveToNewCopy(ctx context.Context, name string) (moved pool.Change, err error) {
+	release, err := r.applied.lock(ctx)
 	if err != nil {
 		return moved, err
 	}
 	defer release()
-	was := h.applied.Load()
+	was := r.applied.Load()
 	i := slices.Index(namesOf(was.pools), name)
-	if _, isShipped := was.shippedCodeOf(h.cfg, name); i < 0 || !isShipped {
+	if _, isShipped := was.shippedCodeOf(r.cfg, name); i < 0 || !isShipped {
 		return moved, nil
 	}
 	next := *was
 	next.pools, next.loaded = slices.Clone(was.pools), new(*was.loaded)
 	next.loaded.Warnings = nil
-	loading, loaded := h.untilShutdown(ctx)
-	err = next.giveEnvironment(loading, h.cfg, i)
+	loading, loaded := r.stop.untilShutdown(ctx)
+	err = next.giveEnvironment(loading, r.cfg, i)
 	loaded()
 	if err != nil || reflect.DeepEqual(next.pools[i].Command, was.pools[i].Command) {
 		return moved, err
 	}
-	h.logWarnings(next.loaded.Warnings)
+	r.applied.logWarnings(next.loaded.Warnings)
 	next.loaded = was.loaded
-	done, err := h.engine.Reconfigure(ctx, next.pools)
+	done, err := r.engine.Reconfigure(ctx, next.pools)
 	if err != nil {
 		return moved, err
 	}
 	if i := slices.IndexFunc(done, func(c pool.Change) bool { return c.Reload }); i >= 0 {
 		moved = done[i]
 	}
-	if failures := h.applyReload(next, done); len(failures) > 0 {
+	if failures := r.applyReload(next, done); len(failures) > 0 {
 		return moved, failures[0]
 	}
 	return moved, nil

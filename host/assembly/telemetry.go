@@ -4,7 +4,6 @@ import (
 	"context"
 	"iter"
 	"os"
-	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -36,12 +35,6 @@ func (h *Host) Events(ctx context.Context) iter.Seq2[events.Event, error] {
 // Metrics returns the metrics of the host and its adapters, for a program's own Prometheus registry.
 func (h *Host) Metrics() prometheus.Collector { return h.telemetry }
 
-// applyLogPolicy gives the log the categories and secrets of s. It also hides the secrets in force, and
-// those with which the host was started, because workers with them may still run.
-func (h *Host) applyLogPolicy(s settings) {
-	h.logPolicy.Set(s.host.LogCategories, slices.Concat(s.loaded.Secrets(os.Environ()), h.applied.Load().loaded.Secrets(nil), h.set.loaded.Secrets(nil)))
-}
-
 // openTelemetry makes the hub.
 func (h *Host) openTelemetry(ctx context.Context) {
 	k := h.set.host
@@ -57,16 +50,16 @@ func (h *Host) snapshot(ctx context.Context) telemetry.Snapshot {
 	s := telemetry.Snapshot{
 		Status: h.engine.Status(), Workers: h.engine.Workers(""), Tools: h.engine.ToolCalls(),
 		CPUSeconds: map[driver.WorkerID]float64{}, Healthy: map[string]bool{},
-		MaxSessions: h.set.host.MaxSessions, Shims: h.launcher.Shims(), BackupFailed: h.hasBackupFailed(),
-		Memory: h.engine.MemoryStats(), MemoryStore: h.memoryUsage(),
+		MaxSessions: h.set.host.MaxSessions, Shims: h.launcher.Shims(), BackupFailed: h.backups.Load().hasFailed(),
+		Memory: h.engine.MemoryStats(), MemoryStore: h.memory.usage(),
 	}
 	count, store := h.engine.SessionFullness(ctx)
 	s.SessionsUsed, s.StoreUsed = count.Ratio, store.Ratio
 	for _, w := range s.Workers {
 		s.CPUSeconds[w.ID] = proc.CPUSeconds(proc.ID{PID: w.Process.PID, Start: w.Process.StartTime})
 	}
-	pools := h.poolNames()
-	for i, err := range h.checkPools(ctx, pools) {
+	pools := h.engine.Pools()
+	for i, err := range h.health.checkPools(ctx, pools) {
 		s.Healthy[pools[i]] = err == nil
 	}
 	if h.registry != nil {

@@ -7,14 +7,16 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
 	"github.com/snakepit-go/snakepit/internal/access"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/tokens"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// hostTokens are the tokens of a host. Both fields are nil without a data directory.
+// hostTokens are the tokens of a host. All fields are zero without a data directory.
 type hostTokens struct {
-	set   *tokens.Set
-	store *access.Store
+	set       *tokens.Set
+	store     *access.Store
+	runsStore bool // false where a listener runs the store itself, or nothing reads it
 }
 
 // openTokens joins the token files with the registry's tokens. A node without http_listen does so
@@ -27,44 +29,56 @@ func (h *Host) openTokens() {
 	if h.web != nil {
 		h.tokens.store = h.web.Tokens()
 	} else {
+		h.tokens.runsStore = h.node != nil
 		h.tokens.store = access.NewStore(dir.Folder(), func(err error) { log.Warn("some token files are invalid", "error", err) })
 	}
 	h.tokens.set = tokens.Open(tokens.Config{
 		Dir: dir, Store: h.tokens.store, Records: h.registry.Records(), CaughtUp: h.registry.Ready(), IsNode: h.node != nil, Logger: log,
 		OnFileRemoved: func(ctx context.Context, name string) {
-			h.audit(ctx, "RemoveAccessTokenFile", rpc.Target{Tokens: []string{name}}, nil)
+			h.audit.record(ctx, "RemoveAccessTokenFile", rpc.Target{Tokens: []string{name}}, nil)
 		},
 	})
 }
 
-// followTokens keeps the tokens up to date until ctx ends.
-func (h *Host) followTokens(ctx context.Context) {
-	if h.tokens.set == nil {
+// run keeps the tokens up to date until ctx ends.
+func (t *hostTokens) run(ctx context.Context) {
+	if t.set == nil {
 		return
 	}
 	var reading sync.WaitGroup
 	defer reading.Wait()
-	if h.web == nil && h.node != nil { // A listener runs its store itself.
-		reading.Go(func() { h.tokens.store.Run(ctx) })
+	if t.runsStore {
+		reading.Go(func() { t.store.Run(ctx) })
 	}
-	h.tokens.set.Run(ctx)
+	t.set.Run(ctx)
 }
 
-func (h *Host) accessServer() snakepitv1.AccessServer {
-	if h.tokens.set == nil {
+func (t *hostTokens) server(pageURL func() string) snakepitv1.AccessServer {
+	if t.set == nil {
 		return nil
 	}
-	return tokens.Server{Admin: h.tokens.set, PageURL: h.PageURL}
+	return tokens.Server{Admin: t.set, PageURL: pageURL}
 }
 
-func (h *Host) tokenWarnings() []string {
-	if h.tokens.set == nil {
+// warnings has one more if the host takes tokens although it may have missed a revocation.
+func (t *hostTokens) warnings(mayBeOutdated bool) []string {
+	if t.set == nil {
 		return nil
 	}
-	all := slices.Clone(h.tokens.set.Warnings())
-	if h.web != nil && h.checkLease() != nil {
+	all := slices.Clone(t.set.Warnings())
+	if mayBeOutdated {
 		all = append(all, "this node is cut off from the majority, or behind it: it accepts the tokens that it last knew, also those that were revoked elsewhere since; "+
 			"what it shows of other nodes and their versions may be outdated")
 	}
 	return all
+}
+
+func (t *hostTokens) byName(name string) (*access.Principal, error) {
+	if name == identity.Console {
+		return access.NewPrincipal(access.Token{Name: name, Role: access.Operate}), nil
+	}
+	if t.store == nil {
+		return nil, access.Unauthenticated("this host has no tokens")
+	}
+	return t.store.ByName(name)
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/internal/doors/upgrade"
@@ -32,39 +34,67 @@ func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
 	if err := h.refuseEnded(); err != nil {
 		return 0, err
 	}
+	return h.upgrader.begin(ctx)
+}
+
+// Heir returns the pid of the process that takes over from this host, or has taken
+// over; zero: there is none.
+func (h *Host) Heir() int { return h.upgrader.heir() }
+
+// StopHeir ends the process that takes over from this host, or has taken over, so that no host is
+// left. It's for a program that's told to stop during an upgrade, and doesn't wait for more than
+// the death of a process that it kills. If that process has no workers yet, this host keeps them,
+// and they end with it at [Host.Shutdown]; otherwise that process stops them, as at SIGTERM.
+// An upgrade that is still starting its process fails with draining, and so do later ones.
+//
+// A process that only finishes HTTP requests after an upgrade cancels those, and leaves the host running.
+func (h *Host) StopHeir() { h.upgrader.stopHeir() }
+
+// upgrader hands a host over to the next process. It has the whole host, since nearly every part takes a step.
+type upgrader struct {
+	host      *Host
+	upgrading atomic.Bool                       // Upgrade is starting a successor, or has started one
+	successor atomic.Pointer[upgrade.Successor] // nil: no process takes over
+	starting  sync.Mutex                        // held while Upgrade waits for the new process
+	heirless  atomic.Bool                       // no process may take over any more
+}
+
+// begin starts a successor, and then the stop of this host.
+func (u *upgrader) begin(ctx context.Context) (pid int, err error) {
+	h := u.host
 	switch {
-	case h.heirless.Load():
+	case u.heirless.Load():
 		return 0, errdefs.New(errdefs.Draining, "this host was told to stop")
 	case h.cfg.Successor == nil || h.listener == nil || h.dirs.Data() == "":
 		return 0, errdefs.New(errdefs.InvalidConfig, "only a host that `snakepit serve` runs with a data directory can be upgraded in place")
-	case h.upgrading.Swap(true):
+	case u.upgrading.Swap(true):
 		return 0, errdefs.New(errdefs.Conflict, "an upgrade is under way already")
 	}
-	h.awaitPort(ctx)
-	next, err := h.startSuccessor(ctx)
+	h.http.awaitPort(ctx)
+	next, err := u.startSuccessor(ctx)
 	if err != nil {
 		h.jobs.HoldPools(nil)
-		h.upgrading.Store(false)
+		u.upgrading.Store(false)
 		return 0, err
 	}
-	h.engine.Handover().FinishCallsOf(h.outdatedPools(next))
-	h.pauseNode(ctx, h.upgradeTime())
+	h.engine.Handover().FinishCallsOf(u.outdatedPools(next))
+	pauseNode(ctx, h.node, h.logger, u.upgradeTime())
 	h.logger.Info("another process takes over", "pid", next.PID())
 	h.engine.Handover().Leave()
-	h.successor.Store(next)
-	if h.heirless.Load() { // StopHeir was called before the successor was stored.
-		h.StopHeir()
+	u.successor.Store(next)
+	if u.heirless.Load() { // StopHeir was called before the successor was stored.
+		u.stopHeir()
 		return 0, errdefs.New(errdefs.Draining, "this host was told to stop: no process takes over")
 	}
-	h.beginShutdown()
+	h.stop.begin()
 	return next.PID(), nil
 }
 
 // outdatedPools returns the pools that the successor lacks, or starts in another way. After a cleaner has removed
 // the shim's socket, the successor can take over no pool's workers.
-func (h *Host) outdatedPools(next *upgrade.Successor) (pools []string) {
-	for _, p := range h.applied.Load().pools {
-		if next.Lacks(digestOf(p)) || h.dirs.Restorations() > 0 {
+func (u *upgrader) outdatedPools(next *upgrade.Successor) (pools []string) {
+	for _, p := range u.host.applied.Load().pools {
+		if next.Lacks(digestOf(p)) || u.host.dirs.Restorations() > 0 {
 			pools = append(pools, p.Name)
 		}
 	}
@@ -79,13 +109,14 @@ func digestOf(p pool.Config) string {
 
 // startSuccessor starts the new process and waits until it's prepared. If this host begins to stop
 // meanwhile, the new process is ended.
-func (h *Host) startSuccessor(ctx context.Context) (*upgrade.Successor, error) {
-	h.starting.Lock()
-	defer h.starting.Unlock()
-	ctx, release := h.untilShutdown(ctx)
+func (u *upgrader) startSuccessor(ctx context.Context) (*upgrade.Successor, error) {
+	h := u.host
+	u.starting.Lock()
+	defer u.starting.Unlock()
+	ctx, release := h.stop.untilShutdown(ctx)
 	defer release()
 	next, err := upgrade.Start(ctx, upgrade.Handover{Listener: h.listener, Shared: h.shared, Probes: h.probes.Listener(), Locks: h.dirs.Locks()}, h.cfg.Successor)
-	if err != nil && h.stopping() {
+	if err != nil && h.stop.hasBegun() {
 		return nil, errdefs.New(errdefs.Draining, "this host was told to stop: no process takes over")
 	}
 	if err != nil {
@@ -95,86 +126,69 @@ func (h *Host) startSuccessor(ctx context.Context) (*upgrade.Successor, error) {
 		next.End()
 		return nil, err
 	}
-	if err := h.awaitJobsOf(ctx, h.outdatedPools(next)); err != nil {
+	if err := u.awaitJobsOf(ctx, u.outdatedPools(next)); err != nil {
 		next.End()
 		return nil, err
 	}
-	return next, h.preparePort(ctx, next)
+	return next, h.http.preparePort(ctx, next)
 }
 
 // awaitStartingSuccessor returns when no startSuccessor runs. The host has begun to stop, so a new
 // process that isn't prepared yet has ended by then, and holds no lock of the data directory.
-func (h *Host) awaitStartingSuccessor() {
-	h.starting.Lock()
-	defer h.starting.Unlock()
+func (u *upgrader) awaitStartingSuccessor() {
+	u.starting.Lock()
+	defer u.starting.Unlock()
 }
 
-// Heir returns the pid of the process that takes over from this host, or has taken
-// over; zero: there is none.
-func (h *Host) Heir() int {
-	if next := h.successor.Load(); next != nil && !next.Dropped() {
+// heir is zero unless a process takes over.
+func (u *upgrader) heir() int {
+	if next := u.successor.Load(); next != nil && !next.Dropped() {
 		return next.PID()
 	}
 	return 0
 }
 
-// StopHeir ends the process that takes over from this host, or has taken over, so that no host is
-// left. It's for a program that's told to stop during an upgrade, and doesn't wait for more than
-// the death of a process that it kills. If that process has no workers yet, this host keeps them,
-// and they end with it at [Host.Shutdown]; otherwise that process stops them, as at SIGTERM.
-// An upgrade that is still starting its process fails with draining, and so do later ones.
-//
-// A process that only finishes HTTP requests after an upgrade cancels those, and leaves the host running.
-func (h *Host) StopHeir() {
-	h.heirless.Store(true)
-	if h.isSuperseded() {
-		h.http.end()
+// stopHeir ends the successor, and refuses later upgrades.
+func (u *upgrader) stopHeir() {
+	u.heirless.Store(true)
+	if u.isSuperseded() {
+		u.host.http.end()
 		return
 	}
-	if next := h.successor.Load(); next != nil && next.End() {
-		h.engine.Handover().Stay()
+	if next := u.successor.Load(); next != nil && next.End() {
+		u.host.engine.Handover().Stay()
 	}
 }
 
 // handsOver decides whether the workers are left to a successor. From then on this host can't keep
 // them any more.
-func (h *Host) handsOver() bool {
-	next := h.successor.Load()
+func (u *upgrader) handsOver() bool {
+	next := u.successor.Load()
 	return next != nil && next.Claim()
 }
 
 // releaseSuccessor tells the successor, if there is one, that everything belongs to it.
-func (h *Host) releaseSuccessor() error {
-	if h.Heir() == 0 {
+func (u *upgrader) releaseSuccessor() error {
+	h := u.host
+	if u.heir() == 0 {
 		return nil
 	}
 	if h.cfg.OnHandOver != nil {
-		h.cfg.OnHandOver(h.Heir())
+		h.cfg.OnHandOver(u.heir())
 	}
 	passed := upgrade.Engine{Jobs: h.engine.Handover().PassedJobs(), HostTools: h.http.hostTools}
 	if sessions := h.http.mcpSessions.Load(); sessions != nil {
 		passed.MCP = (*sessions)()
 	}
 	port := h.http.port.Parcel(passed)
-	return h.successor.Load().Release(port, h.engine.Handover().Departed(), h.engine.Handover().KeptResults().Export)
+	return u.successor.Load().Release(port, h.engine.Handover().Departed(), h.engine.Handover().KeptResults().Export)
 }
 
 // upgradeTime is the time within which the successor has taken over.
-func (h *Host) upgradeTime() time.Duration {
-	wait := h.set.host.UpgradeWait
-	if h.http.handsOn { // An HTTP call that begins meanwhile gets upgrade_wait too.
+func (u *upgrader) upgradeTime() time.Duration {
+	wait := u.host.set.host.UpgradeWait
+	if u.host.http.handsOn { // An HTTP call that begins meanwhile gets upgrade_wait too.
 		wait *= 2
 	}
-	return wait + h.longestCancelGrace() + successorGrace
-}
-
-// pauseNode tells the other nodes that this node restarts within a time, so that they leave its
-// sessions to its next start.
-func (h *Host) pauseNode(ctx context.Context, within time.Duration) {
-	if h.node == nil {
-		return
-	}
-	if err := h.node.Pause(ctx, within); err != nil {
-		h.logger.Warn("other nodes may take over this node's sessions meanwhile", "error", err)
-	}
+	return wait + u.host.applied.longestCancelGrace() + successorGrace
 }

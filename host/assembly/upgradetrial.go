@@ -8,6 +8,11 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/node"
+	"github.com/snakepit-go/snakepit/host/internal/doors/upgrade"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/ledger"
@@ -15,31 +20,23 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// tryChangedPools tries a worker of each pool for which the predecessor has none that this host would keep. It
-// fails for broken code, while the predecessor still serves.
-func (h *Host) tryChangedPools(ctx context.Context) error {
-	running, err := peekAtLedger(h.dirs.Ledger())
-	if err != nil {
-		h.logger.Warn("the upgrade tries all pools, since it can't tell which have changed", "error", err)
+// upgradeChecks are what a new process makes sure of while its predecessor still serves, and can go on.
+type upgradeChecks struct {
+	inherited *upgrade.Inheritance
+	set       *settings
+	dirs      *datadir.Dirs
+	logger    hclog.Logger
+}
+
+// run returns the first failure. wantsPort says whether this host can take an HTTP port over.
+func (c *upgradeChecks) run(ctx context.Context, wantsPort bool) error {
+	if err := c.refuseToCloseOpenPort(ctx); err != nil {
+		return err
 	}
-	var warnings []string
-	for _, p := range h.set.pools {
-		spec := driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
-		isKept := func(r ledger.Record) bool { return r.Pool == p.Name && r.Fingerprint == adaptercode.Digest(spec) }
-		if slices.ContainsFunc(running, isKept) {
-			continue
-		}
-		warning, err := h.tryBeforeUpgrade(ctx, spec)
-		if err != nil {
-			return err
-		}
-		if warning != "" {
-			h.logger.Error(warning)
-			warnings = append(warnings, warning)
-		}
+	if err := c.tryChangedPools(ctx); err != nil {
+		return err
 	}
-	adaptercode.WriteWarnings(h.dirs.Data(), warnings)
-	return nil
+	return c.askForPort(ctx, wantsPort)
 }
 
 // peekAtLedger reads a copy of a ledger whose host still runs, and holds its lock.
@@ -56,22 +53,72 @@ func peekAtLedger(path string) ([]ledger.Record, error) {
 	return ledger.Read(copied)
 }
 
+// refuseToCloseOpenPort ends an upgrade that would cut this node off, while the predecessor still serves.
+func (c *upgradeChecks) refuseToCloseOpenPort(ctx context.Context) error {
+	err := node.CheckUpgrade(ctx, node.Config{
+		Knobs: c.set.host, Dir: c.dirs.Registry(), SecretFile: c.set.loaded.ClusterSecretPath(), DefaultTLSDir: c.dirs.InData(defaultTLSFolder),
+	})
+	if err != nil {
+		c.inherited.Refuse("", errdefs.Of(err))
+	}
+	return err
+}
+
+// askForPort fails for an address that can't be bound, while the last process can still go on.
+func (c *upgradeChecks) askForPort(ctx context.Context, wantsPort bool) error {
+	c.inherited.WantsPort = wantsPort && datadir.OffersPort(c.dirs.Data())
+	if !c.inherited.WantsPort {
+		return nil
+	}
+	if err := upgrade.CheckPortAddress(ctx, c.set.loaded.HTTPAddress(), datadir.HTTPPort(c.dirs.Data())); err != nil {
+		return errdefs.Wrap(errdefs.InvalidConfig, err, "http_listen")
+	}
+	return nil
+}
+
+// tryChangedPools tries a worker of each pool for which the predecessor has none that this host would keep. It
+// fails for broken code, while the predecessor still serves.
+func (c *upgradeChecks) tryChangedPools(ctx context.Context) error {
+	running, err := peekAtLedger(c.dirs.Ledger())
+	if err != nil {
+		c.logger.Warn("the upgrade tries all pools, since it can't tell which have changed", "error", err)
+	}
+	var warnings []string
+	for _, p := range c.set.pools {
+		spec := driver.Spec{Pool: p.Name, Command: p.Command, Settings: p.Settings, Timeout: p.StartTimeout}
+		isKept := func(r ledger.Record) bool { return r.Pool == p.Name && r.Fingerprint == adaptercode.Digest(spec) }
+		if slices.ContainsFunc(running, isKept) {
+			continue
+		}
+		warning, err := c.tryBeforeUpgrade(ctx, spec)
+		if err != nil {
+			return err
+		}
+		if warning != "" {
+			c.logger.Error(warning)
+			warnings = append(warnings, warning)
+		}
+	}
+	adaptercode.WriteWarnings(c.dirs.Data(), warnings)
+	return nil
+}
+
 // tryBeforeUpgrade returns a warning for a failure that the old workers may have caused.
-func (h *Host) tryBeforeUpgrade(ctx context.Context, spec driver.Spec) (warning string, err error) {
+func (c *upgradeChecks) tryBeforeUpgrade(ctx context.Context, spec driver.Spec) (warning string, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	stop := h.inherited.KeepWaiting(spec.Pool, func() { cancel(errors.New("the old process has given up the upgrade")) })
+	stop := c.inherited.KeepWaiting(spec.Pool, func() { cancel(errors.New("the old process has given up the upgrade")) })
 	defer stop()
-	cfg := plugin.Config{Secret: h.set.host.JoinToken, NoCgroups: true}
-	err = withOwnLauncher(ctx, cfg, ownPaths(h.set.loaded, h.dirs.Data()), func(l *plugin.Launcher) error {
+	cfg := plugin.Config{Secret: c.set.host.JoinToken, NoCgroups: true}
+	err = withOwnLauncher(ctx, cfg, ownPaths(c.set.loaded, c.dirs.Data()), func(l *plugin.Launcher) error {
 		return adaptercode.Try(ctx, l, spec, noHostTools{})
 	})
 	switch {
 	case ctx.Err() != nil:
 		return "", context.Cause(ctx)
 	case adaptercode.IsBroken(err):
-		h.logger.Error("the upgrade ends, since a pool's workers can't start", "pool", spec.Pool, "error", err)
-		h.inherited.Refuse(spec.Pool, errdefs.Of(err))
+		c.logger.Error("the upgrade ends, since a pool's workers can't start", "pool", spec.Pool, "error", err)
+		c.inherited.Refuse(spec.Pool, errdefs.Of(err))
 		return "", err
 	case err != nil:
 		const text = "a worker of pool %s hasn't started on trial; the upgrade goes on, since the old workers may be the cause: %s"

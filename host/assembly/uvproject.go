@@ -22,16 +22,17 @@ import (
 // project's, unless its pool names packages, or its Python has the SDK.
 func (s *settings) environmentOf(ctx context.Context, i int) environment.Spec {
 	p, spec := s.knobsOf(i), s.statedEnvironmentOf(i)
-	if s.uvProjectOf(p, spec) != "" && !s.deployAsksForLock(p) && findsSDK(ctx, s.pools[i].Command) {
+	project := s.uvProjectOf(p, spec)
+	if project != "" && !s.deployAsksForLock(p) && findsSDK(ctx, s.pools[i].Command) {
 		return spec
 	}
-	return s.withUVProject(ctx, p, spec)
+	return s.withUVProject(ctx, p, spec, project)
 }
 
-// withUVProject gives an environment the packages of the adapter's uv project, and a Python that fits that project.
-func (s *settings) withUVProject(ctx context.Context, p config.Pool, spec environment.Spec) environment.Spec {
+// withUVProject gives an environment the packages of project, which is from uvProjectOf, and a Python that fits them.
+func (s *settings) withUVProject(ctx context.Context, p config.Pool, spec environment.Spec, project string) environment.Spec {
 	// A build would run the project's code outside the sandbox.
-	if project := s.uvProjectOf(p, spec); project != "" && !p.Settings.Sandbox {
+	if project != "" && !p.Settings.Sandbox {
 		spec = spec.WithProject(project)
 	}
 	if !spec.Named && spec.Project != "" && uvproject.Around(spec.Project, s.bundleOf(p)).Dir != "" {

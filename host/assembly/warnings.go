@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
 	"github.com/snakepit-go/snakepit/internal/members"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -16,19 +17,13 @@ func (h *Host) Warnings() []string { return h.warnings(true) }
 
 // warnings has the texts that only operators may read if isWhole is true.
 func (h *Host) warnings(isWhole bool) []string {
-	all := slices.Concat(h.diskWarnings(), h.tokenWarnings(), h.engine.SessionWarnings(context.Background()), h.memoryWarnings(), h.jobs.Warnings())
+	all := slices.Concat(diskWarnings(h.dirs.Data(), h.registry), h.tokens.warnings(h.web != nil && h.health.checkLease() != nil),
+		h.engine.SessionWarnings(context.Background()),
+		h.memory.warnings(h.engine, h.stranded.warning()), h.jobs.Warnings())
 	if notice := h.stopNotice(); notice != "" {
 		all = append(all, notice)
 	}
-	if err := h.backups.Err(); err != nil {
-		all = append(all, "the latest backup for backup_dir wasn't written: "+err.Error())
-	}
-	if warning := h.memory.backupWarning.Load(); warning != nil {
-		all = append(all, *warning)
-	}
-	if warning := h.bucketWarning(); warning != "" {
-		all = append(all, warning)
-	}
+	all = append(all, h.backups.Load().warnings()...)
 	for _, p := range h.Status().Pools {
 		if time.Now().Before(p.Breaker.RetryAt) {
 			all = append(all, "the circuit breaker of pool "+p.Name+" is open: `snakepit pools --events` says why")
@@ -41,28 +36,28 @@ func (h *Host) warnings(isWhole bool) []string {
 		}
 	}
 	all = append(all, h.deploys.Warnings(isWhole)...)
-	return append(all, h.builds.notices()...)
+	return append(all, h.stop.builds.notices()...)
 }
 
 // clusterReports has those warnings of this host that `cluster status` shows too.
 func (h *Host) clusterReports() []members.Warning {
 	all := []members.Warning{
-		{Kind: "backup", Text: h.bucketWarning(), Hint: "calls go on, and the nodes keep trying; `snakepit manual backup` has the causes"},
-		{Kind: "memory_stranded", Text: h.strandedWarning(), Hint: "roll back, or deploy code that converts the memory in on_memory_migrate"},
+		{Kind: "backup", Text: h.backups.Load().bucketWarning(), Hint: "calls go on, and the nodes keep trying; `snakepit manual backup` has the causes"},
+		{Kind: "memory_stranded", Text: h.stranded.warning(), Hint: "roll back, or deploy code that converts the memory in on_memory_migrate"},
 	}
 	return slices.DeleteFunc(all, func(w members.Warning) bool { return w.Text == "" })
 }
 
-func (h *Host) diskWarnings() []string {
-	if h.dirs.Data() == "" {
+func diskWarnings(dataDir string, registry *cluster.Node) []string {
+	if dataDir == "" {
 		return nil
 	}
-	if h.registry != nil {
-		if err := h.registry.DiskTrouble(); err != nil {
+	if registry != nil {
+		if err := registry.DiskTrouble(); err != nil {
 			return []string{"no new sessions and no changes of state: " + errdefs.Of(err).Message + "; make room on the disk of the data directory"}
 		}
 	}
-	if d := datadir.DiskOf(h.dirs.Data()); d.Size > 0 && d.Free < members.LowDisk {
+	if d := datadir.DiskOf(dataDir); d.Size > 0 && d.Free < members.LowDisk {
 		return []string{fmt.Sprintf("the disk of the data directory has %d MiB left: new sessions are refused when it's full", d.Free>>20)}
 	}
 	return nil
