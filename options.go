@@ -45,9 +45,9 @@ func Local() CallOption { return func(o *CallOptions) { o.Availability = "local"
 // only be stricter, in the order hint, home, strict_queue, strict_fail_fast.
 func Affinity(affinity string) CallOption { return func(o *CallOptions) { o.Affinity = affinity } }
 
-// As names the caller, in at most 256 bytes. Callers share a pool's slots fairly,
-// however many calls each has waiting. Without it each session is a caller, and so is
-// each connection of host/client.
+// As sets the call's queue name, of at most 256 bytes. A pool shares its slots fairly among queue
+// names, however many calls each has waiting. Without it each session has a queue name, and so has
+// each connection of host/client. The calls of a token always have the token's name.
 func As(caller string) CallOption { return func(o *CallOptions) { o.Caller = caller } }
 
 // Priority is the call's place in its pool's queue: 1 before normal calls, 0 normal, -1

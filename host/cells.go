@@ -44,7 +44,7 @@ func (c *Call) isExtended() bool {
 	return c.host.cfg.letsCellsAsk() && !c.isLong() && c.req.Metadata[cells.LimitKey] != "" && cells.AskedTime(c.req) > 0
 }
 
-func (cfg *Config) letsCellsAsk() bool {
+func (cfg Config) letsCellsAsk() bool {
 	return cfg.DefaultCallTimeout && cfg.StreamTimeout > cfg.CallTimeout
 }
 
@@ -109,7 +109,7 @@ func (h *Host) described(conf *pool.Config, t driver.Tool) driver.Tool {
 	return t
 }
 
-func (cfg *Config) describeCellTime(conf *pool.Config) string {
+func (cfg Config) describeCellTime(conf *pool.Config) string {
 	text := fmt.Sprintf("A cell is stopped after about %g s, whatever its `timeout`.", cfg.CallTimeout.Seconds())
 	if cfg.letsCellsAsk() {
 		text = fmt.Sprintf("A cell is stopped after about %g s, unless its `timeout` asks for more", cfg.CallTimeout.Seconds())

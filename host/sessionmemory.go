@@ -22,7 +22,7 @@ func (h *Host) CheckCheckpointRoom(ctx context.Context, pool string) error {
 	return h.sessions.Memory.CheckRoom(ctx, pool)
 }
 
-// SaveBacklog says what the cluster's nodes have yet to save. It's for package embed.
+// SaveBacklog says what the cluster's nodes have yet to save. It's for the assembly.
 func (h *Host) SaveBacklog(ctx context.Context) checkpoint.Backlog {
 	return h.sessions.SaveBacklog(ctx)
 }

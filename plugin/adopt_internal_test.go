@@ -442,7 +442,7 @@ func TestAdopterThatLeavesEndsWhatItAdopted(t *testing.T) {
 	}
 	mustCall(t, own, "remember", "1")
 	mustAdopt(t, l, x.asDeadHost(), everyone)
-	reattach(t, l, h).Leave() //nolint:errcheck,forcetypeassert // it's ours
+	reattach(t, l, h).Leave()
 	leave(t, l, own, end, ended)
 	if isAlive(before["default-1"]) {
 		t.Error("the adopted worker lives")

@@ -63,7 +63,7 @@ func TestEachWorkerHasItsOwnGPUsUntilItDies(t *testing.T) {
 		!strings.Contains(err.Error(), "w-1 has cuda:GPU-aaaaaaaa") {
 		t.Errorf("a third worker: %v", err)
 	}
-	first.Kill(nil) //nolint:errcheck,forcetypeassert // it's ours
+	first.Kill(nil)
 	<-first.Done()
 	if got := devicesOf(launch(t, l, h, "w-4")); got != "GPU-aaaaaaaa,GPU-bbbbbbbb" {
 		t.Errorf("the next worker has %s", got)

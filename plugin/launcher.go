@@ -127,9 +127,7 @@ type Launcher struct {
 	isEnding  bool // Run waits for wg, which no further Launch may join
 }
 
-var (
-	_ driver.Launcher = (*Launcher)(nil)
-)
+var _ driver.Launcher = (*Launcher)(nil)
 
 // NewLauncher returns a launcher that can launch while its Run runs.
 func NewLauncher(cfg Config) *Launcher {

@@ -235,7 +235,7 @@ func TestWorkerStuckInCIsEndedInTime(t *testing.T) {
 // leave hands workers over to a later launcher.
 func leave(t *testing.T, l *Launcher, w driver.Worker, end context.CancelFunc, ended <-chan error) {
 	t.Helper()
-	w.Leave() //nolint:errcheck,forcetypeassert // it's ours
+	w.Leave()
 	if err := w.Err(); err != nil {
 		t.Errorf("Err after Leave: %v", err)
 	}

@@ -175,7 +175,7 @@ func freeze(l *Launcher, workers []driver.Worker) error {
 func isPaused(w driver.Worker) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 	defer cancel()
-	_, err := w.Probe(ctx) //nolint:errcheck,forcetypeassert // it's ours
+	_, err := w.Probe(ctx)
 	return errors.Is(err, driver.ErrPaused)
 }
 

@@ -70,9 +70,7 @@ type worker struct {
 	lastStacks     []driver.Stack // the stacks from when it was killed as hung, or crashed
 }
 
-var (
-	_ driver.Worker = (*worker)(nil)
-)
+var _ driver.Worker = (*worker)(nil)
 
 // worker opens the lane and hands the process over to the worker's own goroutine.
 func (s *startup) worker(ctx context.Context, desc driver.Description, conn *connection, serve driver.ToolServer) (driver.Worker, error) {

@@ -17,7 +17,7 @@ import (
 
 // Config describes a host.
 type Config struct {
-	// embed.Config describes these fields.
+	// embed.Config describes these fields. Debugger may also be the socket of the command line's terminal.
 	File          string
 	Environ       []string
 	Adapter       string

@@ -82,7 +82,7 @@ func (h *Host) ClusterAddress() string {
 // Quorum is embed.Host.Quorum, which has its description.
 func (h *Host) Quorum() bool { return h.node == nil || h.node.Quorum() }
 
-// Left is embed.Host.Left, which has its description.
+// Left reports whether this host's node has left its cluster, or is leaving it. The host then ends by itself.
 func (h *Host) Left() bool { return h.node != nil && h.node.Leaving() }
 
 // Leave is embed.Host.Leave, which has its description.

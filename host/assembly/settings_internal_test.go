@@ -118,7 +118,9 @@ func TestEveryBoundIsTakenByTheEngine(t *testing.T) {
 				continue // it needs a secret, and never reaches the engine
 			}
 			h := &Host{telemetry: telemetry.NewHub(telemetry.Config{}), set: mustLoadSettings(t, set...)}
-			if _, err := host.New(h.engineConfig(noLauncher{})); err != nil {
+			cfg := h.engineConfig(noLauncher{})
+			cfg.StoredJobs = nil // it needs folders
+			if _, err := host.New(cfg); err != nil {
 				t.Errorf("%v: %v", set, err)
 			}
 		}

@@ -60,7 +60,7 @@ type Config struct {
 	// host.json names the socket.
 	Serve bool
 	// Debugger is a port on loopback, such as "5678", at which an editor attaches to a worker that has
-	// debugpy, or the socket of the command line's terminal; empty: none. An editor attaches to one worker,
+	// debugpy; empty: none. An editor attaches to one worker,
 	// so set Workers to 1. Unless a timeout or a timeout_profile is set, calls may then take 24 hours.
 	// Every user of the machine can connect to the port, and run code in the worker.
 	Debugger string
@@ -72,10 +72,10 @@ type Config struct {
 	OnReload func(pool string, err error)
 	// S3 lets the host write backups to s3://BUCKET/PREFIX. Set it to Driver() of the package host/s3.
 	// Nil: such a backup_dir is refused, and the program needs no library for S3.
-	S3 bucket.Driver
+	S3 S3Driver
 	// Jobs lets the host store jobs. Set it to Driver() of the package host/sqlite, or with the knob job_database to
 	// that of host/postgres. Nil: jobs are refused, and the program needs no library for a database.
-	Jobs jobstore.Driver
+	Jobs JobsDriver
 	// SkipSchedules keeps the host from running and from changing the schedules that tools declare.
 	SkipSchedules bool
 	// FS has the Python code that the program carries: packs, or adapters with their modules, data and
@@ -84,6 +84,12 @@ type Config struct {
 	// Go otherwise leaves out each __init__.py. Nil: the code is on disk.
 	FS fs.FS
 }
+
+// S3Driver is what Driver of the package host/s3 returns.
+type S3Driver = bucket.Driver
+
+// JobsDriver is what Driver of the packages host/sqlite and host/postgres returns.
+type JobsDriver = jobstore.Driver
 
 // Pool is one of several pools.
 type Pool struct {

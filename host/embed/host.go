@@ -76,10 +76,6 @@ func (h *Host) Detach() error { return h.assembled.Detach() }
 // still a member.
 func (h *Host) Leave(ctx context.Context) error { return h.assembled.Leave(ctx) }
 
-// Left reports whether this host's node has left its cluster, or is leaving it. The
-// host then ends by itself.
-func (h *Host) Left() bool { return h.assembled.Left() }
-
 // Socket returns the path of the API's socket; empty: the host has no API. If the knob socket is
 // set, Socket returns its path.
 func (h *Host) Socket() string { return h.assembled.Socket() }

@@ -28,9 +28,7 @@ type inMemory struct {
 	err error      // the cause of the first Kill
 }
 
-var (
-	_ driver.Worker = (*inMemory)(nil)
-)
+var _ driver.Worker = (*inMemory)(nil)
 
 // Description implements driver.Worker.
 func (w *inMemory) Description() driver.Description {
@@ -127,9 +125,7 @@ func (w *inMemory) run(ctx context.Context) {
 // running is one call on a worker.
 type running struct{ *lane.Call }
 
-var (
-	_ driver.Run = running{}
-)
+var _ driver.Run = running{}
 
 // Recv implements driver.Running.
 func (r running) Recv(ctx context.Context) (driver.Message, error) {

@@ -15,9 +15,9 @@ import (
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
-func startWithJobs(t *testing.T, set ...string) *embed.Host {
+func startWithJobs(t *testing.T) *embed.Host {
 	t.Helper()
-	return startIn(t, t.TempDir(), set...)
+	return startIn(t, t.TempDir())
 }
 
 func startIn(t *testing.T, data string, set ...string) *embed.Host {

@@ -1,7 +1,9 @@
 package config_test
 
 import (
+	"fmt"
 	"maps"
+	"strings"
 	"testing"
 
 	"github.com/snakepit-go/snakepit/internal/config"
@@ -44,6 +46,16 @@ func TestFirstPoolChangesNoKnobOfTheHost(t *testing.T) {
 	for i, c := range both {
 		if got := c.Changes(both[1-i]); len(got) != 1 || got[0].Knob != "pools" {
 			t.Errorf("from %d pools, the changes are %v", i, got)
+		}
+	}
+}
+
+func TestStoredBundleWithARemovedKnobOpens(t *testing.T) {
+	t.Parallel()
+	for _, knob := range []string{"sandbox_host_paths: true", "sandbox: {host_paths: false}"} {
+		c, err := config.Load(config.Sources{Deployed: config.Deployed{File: "app/snakepit.yaml", YAML: []byte("adapter: a.py\n" + knob)}})
+		if err != nil || len(c.Pools) != 1 || !strings.Contains(fmt.Sprint(c.Warnings), "is gone: remove it") {
+			t.Errorf("%s: %+v, %v", knob, c, err)
 		}
 	}
 }

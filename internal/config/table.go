@@ -202,7 +202,7 @@ func scheduleKnobs() []Knob {
 		},
 		{
 			Name: "weights", Kind: Counts, Min: "1", Max: "100", Scope: OfPool, Layer: layer, Effect: Live,
-			Text:  "The share of the pool's slots that each named caller gets while calls are waiting, as a map, as a:2,b:3, or as a JSON object. `weights.a=2` sets a single weight. A caller that isn't listed has the weight 1.",
+			Text:  "The share of the pool's slots that each queue name gets while calls are waiting, as a map, as a:2,b:3, or as a JSON object. `weights.a=2` sets a single weight. A name that isn't listed has the weight 1.",
 			check: checkCallers, slot: over(func(s *Settings) *map[string]int { return &s.Weights }),
 		},
 		{

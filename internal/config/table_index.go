@@ -61,12 +61,15 @@ func (t *table) isGroup(name string) bool {
 	return false
 }
 
+// removedKnob is a knob that stored bundles may have.
+const removedKnob = "sandbox_host_paths"
+
 // unknown returns the message for a name that isn't a knob, with a hint at what may be meant.
 func (t *table) unknown(name string, others ...string) string {
 	if why := whyGone(canonical(name)); why != "" {
 		return why
 	}
-	if canonical(name) == "sandbox_host_paths" {
+	if canonical(name) == removedKnob {
 		return "the knob sandbox_host_paths is gone: remove it, and let a cell pass a file's content to a host tool instead of its path"
 	}
 	if k, key, ok := t.element(name); ok {

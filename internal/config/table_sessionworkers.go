@@ -17,7 +17,7 @@ func sessionWorkerKnobs() []Knob {
 		},
 		{
 			Name: "max_session_workers_per_token", Kind: Int, Default: written(defaults.MaxSessionWorkersPerToken), Min: "1", Max: "10000", Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "How many of `max_session_workers` one token, one subject of JWTs or one named caller may have.",
+			Text: "How many of `max_session_workers` one token, one subject of JWTs or one queue name may have.",
 			slot: in(func(s *Settings) *int { return &s.MaxSessionWorkersPerToken }),
 		},
 		{

@@ -165,6 +165,10 @@ func (r *reader) readKnob(key, value *yaml.Node, prefix, pool string, seen keys)
 		return
 	}
 	at := r.at(key)
+	if r.isDeployed && canonical(name) == removedKnob { // Nobody can edit a stored bundle.
+		r.warn(at, keyOf(pool, name), "%s", r.table.unknown(name))
+		return
+	}
 	if !known {
 		r.fault(at, keyOf(pool, name), "%s", r.table.unknown(name, poolsKey, poolConfigKey))
 		return

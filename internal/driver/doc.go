@@ -2,9 +2,8 @@
 // implement it: [Launcher] and [Worker] start and run worker processes, [Registry] keeps the record of sessions,
 // [Peers] reaches other nodes. It stands to package host as database/sql/driver stands to database/sql.
 //
-// Abilities that not every implementation has are interfaces of their own, such as
-// [Killer] and [OwnerRegistry]. The engine finds them by type assertion.
-// [MemoryRegistry] is the registry of a host that keeps nothing on disk.
+// Package registry joins [Registry], [OwnerRegistry] and the other parts into the whole contract of a registry.
+// [MemoryRegistry] is the table of sessions on which its registry in memory is built.
 //
 // # Concurrency
 //

@@ -11,7 +11,7 @@ import (
 // A ProcessRegistry is a [Registry] that also records the processes of workers. The record
 // outlives the host, so that the next host knows which processes there may be to adopt or
 // to end. The engine tells it of each worker that enters service or is gone, in the
-// background of all calls. hosttest.TestProcessRegistry is its contract as a test.
+// background of all calls. drivertest.TestProcessRegistry is its contract as a test.
 type ProcessRegistry interface {
 	// ClaimProcess records a worker's process, in place of the worker's former record if
 	// there is one. It returns the record with its epoch, which is higher than any before.

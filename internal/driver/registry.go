@@ -7,7 +7,7 @@ import (
 
 // Registry is the record of sessions: in memory, on disk, or replicated. The engine asks it
 // when a session is opened, moved or closed, never for a call of a session that it knows.
-// hosttest.TestRegistry is its contract as a test.
+// drivertest.TestRegistry is its contract as a test.
 type Registry interface {
 	// OpenSession records a session. If there is a session of this id already, it returns
 	// that session unchanged. An id whose session has expired may be opened again: that is a new

@@ -44,7 +44,7 @@ type Request struct {
 	// InPlace says that the caller takes a result with Message.Release.
 	InPlace bool
 	// MorePayload are further parts of Payload. They are read only during Open and Recv, and
-	// reach a [Gatherer] without being joined.
+	// reach a worker without being joined.
 	MorePayload [][]byte
 	// CallID is the call's id, of at most 256 bytes; empty: the host makes one. Not with Input.
 	CallID string

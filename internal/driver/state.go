@@ -4,7 +4,7 @@ import "context"
 
 // A StateRegistry is a [Registry] that also keeps a small state for each session: keys,
 // values and their versions. The state outlives the session's worker and its owner.
-// hosttest.TestStateRegistry is its contract as a test.
+// drivertest.TestStateRegistry is its contract as a test.
 type StateRegistry interface {
 	// State returns a session's state. It's read from memory; the values must not be
 	// changed. Errors: session_not_found; session_expired.

@@ -50,9 +50,9 @@ type smallSource struct {
 }
 
 func (s smallSource) put(ctx context.Context, c call, base hash) error {
-	// A node without room for the whole batch may have it for this checkpoint.
+	// A node without room for the whole batch may have it for this checkpoint. Not every node of level 6 has PutSmall.
 	err := s.peers.smallPutsTo(c.node.ID).share(ctx, s.small)
-	if errdefs.ReasonOf(errdefs.FromStatus(err)) != errdefs.DiskFull {
+	if reason := errdefs.ReasonOf(errdefs.FromStatus(err)); reason != errdefs.DiskFull && reason != errdefs.Unimplemented {
 		return err
 	}
 	return sender{s.m, s.each}.put(ctx, c, base)

@@ -27,14 +27,17 @@ func Text(content []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if at := bytes.IndexByte(text, 0); at >= 0 { // UTF-16 without its mark can be valid UTF-8.
-		return nil, errorAfter(text[:at])
+	if before, _, hasZero := bytes.Cut(text, []byte{0}); hasZero { // UTF-16 without its mark can be valid UTF-8.
+		return nil, errorAfter(before)
 	}
 	return withLF(text), nil
 }
 
 // Verbatim is [Text] for a tool's data and for secrets, which keep their line ends and zero bytes.
 func Verbatim(content []byte) ([]byte, error) {
+	if !bytes.HasPrefix(content, []byte("\uFEFF")) && utf8.Valid(content) { // HTTP bodies come here, and aren't copied.
+		return content, nil
+	}
 	text, _, err := transform.Bytes(Decoder(content, nil), content)
 	if err != nil || !utf8.Valid(text) {
 		return nil, errorAfter(text[:max(0, bytes.IndexRune(text, utf8.RuneError))])

@@ -255,6 +255,18 @@ def test_option_that_refuses_an_assigned_row_lets_no_field_through(kind, other):
     assert result(holder, holder.model_construct(item=ROW), declared=True) == {"item": ANN}
 
 
+def test_option_takes_what_its_validator_has_made():
+    class Brief(TypedDict):
+        name: str
+
+    class Item(Brief):
+        id: Annotated[str, pydantic.AfterValidator(int)]
+
+    holder = create_model("Holder", item=(Item | Brief, ...))
+    value = holder(item={"id": "7", "name": "a"})
+    assert result(holder, value, declared=True) == {"item": {"id": 7, "name": "a"}}
+
+
 def test_assigned_value_that_fits_no_option_is_refused():
     holder = create_model("Holder", item=(Public | Admin, ...))
     row = {"kind": "guest", "name": "ann", "mail": "secret"}

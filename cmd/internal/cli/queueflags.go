@@ -12,7 +12,7 @@ import (
 // addQueueFlags adds the flags that say when and where a call runs.
 func (p *program) addQueueFlags(cmd *cobra.Command, f *callFlags) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.caller, "caller", "", "`NAME` of the caller, for fair queues (default: the session or connection)")
+	flags.StringVar(&f.caller, "caller", "", "the queue `NAME`, for fair shares (default: the session or connection)")
 	flags.Var(&f.priority, "priority", "the call's priority `CLASS` in the queue: low, normal (default) or high")
 	flags.Var(&f.affinity, "affinity", "`MODE` if a session's home is busy: hint, home, strict_queue or strict_fail_fast")
 	flags.Var(&f.availability, "availability", "`MODE` of a new session: strict (can move, default) or local (stays on its node)")

@@ -26,7 +26,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Debug is served beside Host, to operators. Its policy is in host/internal/policy/withoutoption.go,
+// Debug is served beside Host, to operators. Its policy is in host/internal/doors/policy/withoutoption.go,
 // so that workers, which load this file, needn't load policy.proto.
 type DebugClient interface {
 	// Stacks tells what the threads of a worker do. Errors: worker_not_found; conflict for one that
@@ -56,7 +56,7 @@ func (c *debugClient) Stacks(ctx context.Context, in *StacksRequest, opts ...grp
 // All implementations must embed UnimplementedDebugServer
 // for forward compatibility.
 //
-// Debug is served beside Host, to operators. Its policy is in host/internal/policy/withoutoption.go,
+// Debug is served beside Host, to operators. Its policy is in host/internal/doors/policy/withoutoption.go,
 // so that workers, which load this file, needn't load policy.proto.
 type DebugServer interface {
 	// Stacks tells what the threads of a worker do. Errors: worker_not_found; conflict for one that

@@ -1,4 +1,4 @@
-// Package edge has what an HTTP listener needs to face proxies, browsers and an issuer of JWTs. Package embed
+// Package edge has what an HTTP listener needs to face proxies, browsers and an issuer of JWTs. The assembly
 // fills in a [Config] from the knobs, and package web follows it.
 //
 // A [Verifier] turns the JWTs of one issuer into principals. github.com/go-jose/go-jose parses JWTs and keys,

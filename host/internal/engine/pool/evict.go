@@ -1,7 +1,6 @@
 package pool
 
 import (
-	"context"
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
@@ -20,7 +19,7 @@ type evictor struct {
 //
 // The kill is the worker's failure only after a tool's own timeout. Otherwise any caller could close
 // the pool by giving up.
-func (p *Pool) evict(ctx context.Context, g *Grant, tool string, cause *errdefs.Error) {
+func (p *Pool) evict(g *Grant, tool string, cause *errdefs.Error) {
 	m := g.member
 	grace := max(p.Config().NeighbourGrace, 0)
 	m.evictor.CompareAndSwap(nil, &evictor{tool, grace})

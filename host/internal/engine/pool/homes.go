@@ -55,14 +55,14 @@ func (m *Member) countSession(n int, b binding) {
 // lease's end a pinned worker is frozen, whether it runs a call or not. All such sessions share one
 // pin. The pool's mutex is held.
 func (m *Member) syncPin() {
-	pinner := m.started()
+	worker := m.started()
 	switch {
-	case pinner == nil || m.isPinned == (m.leasedSessions > 0):
+	case worker == nil || m.isPinned == (m.leasedSessions > 0):
 	case m.isPinned:
 		m.isPinned = false
-		pinner.Unpin()
+		worker.Unpin()
 	default:
-		m.isPinned = pinner.Pin()
+		m.isPinned = worker.Pin()
 	}
 }
 

@@ -111,15 +111,15 @@ func (p *Pool) retirement(s *seat) (retired bool, grace time.Duration) {
 // seat. It must also be without calls, unless LeaveCalls was called, because a call that doesn't
 // stop would keep a slot.
 func (p *Pool) leaveRunning(m *Member) bool {
-	leaver := m.started()
-	if leaver == nil {
+	worker := m.started()
+	if worker == nil {
 		return false
 	}
 	mayBeLeft := func() bool { return m.state == poolstatus.WorkerReady && (m.busy == 0 || p.leavesCalls.Load()) }
 	if !p.withdrawIf(m, poolstatus.WorkerStopping, mayBeLeft) {
 		return false
 	}
-	leaver.Leave()
+	worker.Leave()
 	return true
 }
 

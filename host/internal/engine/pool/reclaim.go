@@ -39,7 +39,7 @@ func (g *Grant) Reclaim(ctx context.Context, run driver.Running, tool string, lo
 		return
 	}
 	cause := errdefs.New(errdefs.WorkerHung, "tool %s went on for %s after its cancel", tool, time.Since(since).Round(time.Millisecond))
-	g.member.pool.evict(ctx, g, tool, locate(cause))
+	g.member.pool.evict(g, tool, locate(cause))
 }
 
 // EndAtOnce kills the worker of a cancelled run whose tool asks for that, since it must not
@@ -53,7 +53,7 @@ func (g *Grant) EndAtOnce(ctx context.Context, run driver.Running, tool string, 
 		return // the call has left its batch, which goes on for the others
 	}
 	cause := errdefs.New(errdefs.WorkerHung, "tool %s was cancelled, and can only be killed", tool)
-	g.member.pool.evict(ctx, g, tool, locate(cause))
+	g.member.pool.evict(g, tool, locate(cause))
 }
 
 // awaitSlot waits until a prefetched call has a slot, and reports whether it ever had one.
@@ -96,13 +96,13 @@ func (g *Grant) isStuck(ctx context.Context, run driver.Running) bool {
 // probes, or when it has given no sign of life for patience and answerPerCall, which means that
 // C code holds the interpreter. It reports whether the worker has an excuse, as isStuck lists them.
 func (g *Grant) awaitTurns(ctx context.Context, run driver.Running, patience time.Duration) (excused bool) {
-	prober := g.member.started()
-	if prober == nil {
+	worker := g.member.started()
+	if worker == nil {
 		return false
 	}
 	for range cancelProbes {
 		shared := g.mayShareBatch() // before the probe, during which the batch may end
-		p := g.member.pool.probe(ctx, g.member, prober, patience)
+		p := g.member.pool.probe(ctx, g.member, worker, patience)
 		select {
 		case <-run.Done():
 			return false

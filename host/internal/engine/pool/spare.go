@@ -194,13 +194,13 @@ func (p *Pool) watchSpare(ctx context.Context, s *spare) error {
 
 // answers probes a worker that has nothing to do.
 func (p *Pool) answers(ctx context.Context, m *Member, within time.Duration) bool {
-	prober := m.started()
-	if prober == nil {
+	worker := m.started()
+	if worker == nil {
 		return true
 	}
 	probe, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	_, err := prober.Probe(probe)
+	_, err := worker.Probe(probe)
 	return err == nil || ctx.Err() != nil || errors.Is(err, driver.ErrPaused)
 }
 

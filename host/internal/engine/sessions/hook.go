@@ -142,14 +142,12 @@ func (t *Turn) hookPayload(ctx context.Context) ([]byte, error) {
 		Saved     []byte            `msgpack:"saved"` // nil: nothing was saved
 		TakenOver uint64            `msgpack:"taken_over,omitempty"`
 	}{map[string][]byte{}, t.entry.Saved(), t.takenOverAt}
-	if r := t.table.registry; r != nil {
-		state, err := r.State(ctx, t.entry.id)
-		if err != nil {
-			return nil, err
-		}
-		for key, value := range state {
-			in.State[key] = value.Bytes
-		}
+	state, err := t.table.registry.State(ctx, t.entry.id)
+	if err != nil {
+		return nil, err
+	}
+	for key, value := range state {
+		in.State[key] = value.Bytes
 	}
 	return msgpack.Marshal(in)
 }

@@ -1,4 +1,4 @@
-"""The adapter that hosttest.TestLauncher needs, for launchers of Python workers."""
+"""The adapter that drivertest.TestLauncher needs, for launchers of Python workers."""
 
 import os
 import time

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 KEY: Final = "snakepit-mcp"
-"""The entry of a call's metadata in which host/internal/doors/mcpserver/relay.go says how to reach the client.
+"""The entry of a call's metadata in which the host's MCP server says how to reach the client.
 
 It's empty for an HTTP caller, such as the web page, that only wants images as files.
 """

@@ -1,4 +1,4 @@
-"""Finds the running host that an environment means, by the rules of Go's package internal/discover."""
+"""Finds the running host that an environment means, by the rules of Go's package discover."""
 
 from __future__ import annotations
 

@@ -91,10 +91,12 @@ class Box:
         return list(self._options.values())
 
 
-def _without_code(schema: Core) -> Core:
+def _without_code(schema: Core, *, is_field: bool = False) -> Core:
     """Copies a schema for a value that may be validated already, so that no validator runs again.
 
-    A class takes its instances and any dict, which its serializer then validates.
+    A class takes its instances and any dict, which its serializer then validates. A validator
+    may have given a value another type. That may be anything in a declared field, and elsewhere
+    only what has no fields.
     """
     kind = schema["type"]
     ref = {"ref": schema["ref"]} if "ref" in schema else {}
@@ -102,11 +104,24 @@ def _without_code(schema: Core) -> Core:
         choices = [{"type": "is-instance", "cls": schema["cls"]}, {"type": "dict"}]
         return {"type": "union", "choices": choices} | ref
     if kind.startswith("function-") or kind == "json":
-        return _without_code(schema.get("schema", {"type": "any"})) | ref
+        before = _without_code(schema.get("schema", {"type": "any"}), is_field=is_field)
+        if kind not in ("function-after", "function-wrap"):
+            return before | ref
+        check = {"type": "no-info", "function": _refuse_fields}
+        after = {"type": "any"} if is_field else {"type": "function-plain", "function": check}
+        return {"type": "union", "choices": [before, after]} | ref
     kept = {k: v for k, v in schema.items() if k not in ("validation_alias", "serialization")}
     if kind == "generator":  # pydantic would check no item yet
         kept["type"] = "list"
-    return with_children(kept, _without_code)
+    is_field = is_field or kind == "typed-dict"
+    return with_children(kept, functools.partial(_without_code, is_field=is_field))
+
+
+def _refuse_fields(value: Any) -> Any:
+    if not sources.has_no_fields(value):
+        msg = "it has fields"
+        raise ValueError(msg)
+    return value
 
 
 def _dumps_by(options: list[Option], value: Any) -> list[Any]:
@@ -119,7 +134,8 @@ def _dumps_by(options: list[Option], value: Any) -> list[Any]:
                 dumps.append(option.dump(value))
     finally:
         dropped.current.reset(noting)
-    return dumps
+    # A dict with none of a TypedDict's keys comes out empty.
+    return [dump for dump in dumps if dump != {} or value == {}]
 
 
 def _part_of(value: Any, key: str) -> Any:
