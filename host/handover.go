@@ -30,7 +30,7 @@ func (o *Handover) Leave() { o.host.life.Leave(o.host.cfg.LeaveWait) }
 // Stay takes Leave back: the workers that Run hasn't left yet are stopped at its end.
 func (o *Handover) Stay() { o.host.life.Stay() }
 
-// KeptResults returns the results of named calls, which it passes to the next process, to
+// KeptResults returns the results of named calls, which the assembly passes to the next process, to
 // another node or to the disk.
 func (o *Handover) KeptResults() *keptresults.Store { return o.host.callIDs.Kept() }
 
