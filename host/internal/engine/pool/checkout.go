@@ -222,11 +222,12 @@ func (p *Pool) grantOrPark(m *Member, at Placement, t *Ticket) (*Grant, *waiter)
 		return g, nil
 	}
 	w := p.newWaiter(t)
-	w.given, w.shortWaitOver = g, p.nextShortWaitEnd()
+	w.given = g
 	if at.Strict != "" {
 		w.home = at.Home
 		w.follows = at.Strict == driver.AffinityHome
 	}
+	w.shortWaitOver = p.nextShortWaitEnd(w)
 	p.park(w)
 	return nil, w
 }
@@ -311,7 +312,7 @@ func (p *Pool) enqueue(at Placement, t *Ticket) (*waiter, error) {
 	if t.move != nil {
 		w.sawFree = p.workerForMove() != nil
 	}
-	w.shortWaitOver = p.nextShortWaitEnd()
+	w.shortWaitOver = p.nextShortWaitEnd(w)
 	p.noteArrival(w)
 	p.auto.countWaiter(t, 1)
 	return w, nil

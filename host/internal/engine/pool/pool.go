@@ -50,35 +50,36 @@ type Pool struct {
 
 	spareWaiters sync.Pool // of waiters
 
-	mu            sync.Mutex // guards all below, for memory only
-	loss          memoryLoss
-	members       []*Member // by seat; the newest worker of each
-	spares        []*spare  // without a seat; those that start or stop as well
-	spareFaults   int       // spare workers that failed since the reconciler looked
-	serving       map[driver.WorkerID]*Member
-	idle          fairqueue.Fifo[*Member]  // workers that run no call, the latest used first
-	partly        fairqueue.Fifo[*Member]  // workers with a free slot beside running calls
-	occupied      fairqueue.Fifo[*Member]  // workers whose free slots may all be for batches
-	full          fairqueue.Fifo[*Member]  // workers that have room for prefetched calls alone
-	queue         fairqueue.Queue[*waiter] // calls that take any worker
-	waiting       int                      // calls with a ticket: in a queue, or waiting for their session's turn
-	stalled       int                      // calls that hold a slot while calls of their own wait for one
-	ready         int
-	readySlots    int // slots of the ready workers
-	replaced      uint64
-	startErr      error                 // why the newest worker couldn't start; nil when it could
-	changed       chan struct{}         // closed and renewed when a worker gets ready or fails to, and when the pool is resized or closed
-	refusal       func() *errdefs.Error // nil: the pool isn't closed
-	everReady     bool
-	want          int  // how many workers the pool should have, replacements that aren't ready not counted
-	notifyWaiting bool // the reconciler is to be woken when a call waits
-	usage         usage
-	auto          autoPrefetch
-	arrivals      fairqueue.Fifo[*waiter] // calls that wait for any worker, in order of arrival
-	parkedForAny  fairqueue.Fifo[*waiter] // parked calls that take any worker, the oldest first
-	everParked    uint64                  // counts the calls that were parked
-	movers        fairqueue.Fifo[*waiter] // calls that wait for their home, and whose sessions may move to a free worker
-	shortWaitOver chan struct{}           // closed within shortWait of its making; nil: no call has waited yet
+	mu             sync.Mutex // guards all below, for memory only
+	loss           memoryLoss
+	members        []*Member // by seat; the newest worker of each
+	spares         []*spare  // without a seat; those that start or stop as well
+	spareFaults    int       // spare workers that failed since the reconciler looked
+	serving        map[driver.WorkerID]*Member
+	idle           fairqueue.Fifo[*Member]  // workers that run no call, the latest used first
+	partly         fairqueue.Fifo[*Member]  // workers with a free slot beside running calls
+	occupied       fairqueue.Fifo[*Member]  // workers whose free slots may all be for batches
+	full           fairqueue.Fifo[*Member]  // workers that have room for prefetched calls alone
+	queue          fairqueue.Queue[*waiter] // calls that take any worker
+	waiting        int                      // calls with a ticket: in a queue, or waiting for their session's turn
+	stalled        int                      // calls that hold a slot while calls of their own wait for one
+	ready          int
+	readySlots     int // slots of the ready workers
+	replaced       uint64
+	startErr       error                 // why the newest worker couldn't start; nil when it could
+	changed        chan struct{}         // closed and renewed when a worker gets ready or fails to, and when the pool is resized or closed
+	refusal        func() *errdefs.Error // nil: the pool isn't closed
+	everReady      bool
+	want           int  // how many workers the pool should have, replacements that aren't ready not counted
+	notifyWaiting  bool // the reconciler is to be woken when a call waits
+	usage          usage
+	auto           autoPrefetch
+	arrivals       fairqueue.Fifo[*waiter] // calls that wait for any worker, in order of arrival
+	parkedForAny   fairqueue.Fifo[*waiter] // parked calls that take any worker, the oldest first
+	everParked     uint64                  // counts the calls that were parked
+	movers         fairqueue.Fifo[*waiter] // calls that wait for their home, and whose sessions may move to a free worker
+	shortWaitOver  sharedTimer
+	moversWaitOver sharedTimer // the same for calls whose sessions may move
 }
 
 // Env is what a pool needs of its host.

@@ -17,10 +17,13 @@ type cancellable interface{ CallerDone() <-chan struct{} }
 func (p *Pool) waitShortly(ctx context.Context, w *waiter) (_ *Grant, answered bool) {
 	t := w.ticket
 	caller, ok := ctx.(cancellable)
-	if !ok || t.timer != nil || t.Timeout() <= shortWait || w.mayMove() {
+	if !ok || t.timer != nil || t.Timeout() <= shortWait || (w.mayMove() && !t.move.since.IsZero()) {
 		return nil, false
 	}
 	t.since = time.Now()
+	if w.mayMove() {
+		t.move.since = t.since
+	}
 	if deadline, _ := ctx.Deadline(); deadline.Sub(t.since) <= shortWait {
 		return nil, false
 	}
@@ -40,12 +43,23 @@ func (p *Pool) waitShortly(ctx context.Context, w *waiter) (_ *Grant, answered b
 	return nil, false
 }
 
-// nextShortWaitEnd returns a channel that is closed within shortWait. The pool's mutex is held.
-func (p *Pool) nextShortWaitEnd() <-chan struct{} {
-	if p.shortWaitOver == nil || IsDone(p.shortWaitOver) {
-		over := make(chan struct{})
-		time.AfterFunc(shortWait, func() { close(over) })
-		p.shortWaitOver = over
+// nextShortWaitEnd returns a channel that is closed within shortWait, and before the waiter's session may move. The
+// pool's mutex is held.
+func (p *Pool) nextShortWaitEnd(w *waiter) <-chan struct{} {
+	if w.mayMove() {
+		return p.moversWaitOver.within(min(shortWait, p.Config().Memory.WithDefaults().MoveAfter))
 	}
-	return p.shortWaitOver
+	return p.shortWaitOver.within(shortWait)
+}
+
+// sharedTimer is one timer for all calls that begin to wait while it runs.
+type sharedTimer struct{ over chan struct{} }
+
+func (s *sharedTimer) within(most time.Duration) <-chan struct{} {
+	if s.over == nil || IsDone(s.over) {
+		over := make(chan struct{})
+		time.AfterFunc(most, func() { close(over) })
+		s.over = over
+	}
+	return s.over
 }
