@@ -26,6 +26,7 @@ from snakepit._tools import check
 from snakepit._tools.results.result import DEFAULT_KNOBS, Knobs, Result
 from snakepit._tools.toolloop import call_in_loop
 from snakepit._values import figures
+from snakepit._values.codec import JSON
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -262,6 +263,7 @@ class Call:
         self._is_shaped = (
             request.declared or knobs is not DEFAULT_KNOBS or request.pictures is not None
         )
+        self._sends_plain = not self._is_shaped and request.codec is not JSON
         self._forks = _Forks.count
         self._host_calls: set[HostCall] = set()
         self._watchers: list[Callable[[], None]] = []
@@ -423,10 +425,12 @@ class Call:
         )
 
     def _encode_chunk(self, chunk: object, gathered: list[bytes] | None) -> bytes | None:
-        if type(chunk) is Encoded:
-            data = _values.joined(chunk.data)
-        else:
-            data = _values.joined(self._encode(chunk, self.tool.signature.result.of_chunks))
+        hint, data = self.tool.signature.result.of_chunks, None
+        if type(chunk) in hint.plain_types and self._sends_plain:  # most chunks, in few steps
+            data = _values.encode_plain(chunk)
+        if data is None:
+            parts = chunk.data if type(chunk) is Encoded else self._encode(chunk, hint)
+            data = _values.joined(parts)
         if gathered is not None:
             gathered.append(data)
             self._gathered += len(data) + 8

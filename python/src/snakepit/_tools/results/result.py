@@ -85,6 +85,8 @@ class Result:
         self.takes_any = isinstance(self.node, Anything)
         self.exact_types = flat.fitting_classes(self.node)
         """A value of one of these types fits the hint."""
+        self.plain_types = flat.plain_types(self.node)
+        """Such a value also needs nothing but msgspec to be encoded."""
         self._glance = flat.glance_of(self.node)
         self._unresolved = ""
         self._written = written
