@@ -267,6 +267,31 @@ def test_option_takes_what_its_validator_has_made():
     assert result(holder, value, declared=True) == {"item": {"id": 7, "name": "a"}}
 
 
+def test_field_with_a_validator_lets_no_other_options_fields_through():
+    class ByName(TypedDict):
+        owner: Annotated[str, pydantic.AfterValidator(str.strip)]
+
+    class ByUser(TypedDict):
+        owner: UserOut
+
+    holder = create_model("Holder", item=(ByName | ByUser, ...))
+    for owner in UserInDB(**ROW), ROW:
+        value = holder.model_construct(item={"owner": owner})
+        assert result(holder, value, declared=True) == {"item": {"owner": ANN}}
+
+
+def test_option_whose_validator_makes_a_map_loses_no_key_silently():
+    class Brief(TypedDict):
+        name: str
+
+    class Item(Brief):
+        id: Annotated[str, pydantic.AfterValidator(lambda text: {"text": text})]
+
+    holder = create_model("Holder", item=(Item | Brief, ...))
+    with pytest.raises(errors.InvalidResultError, match="option is unclear"):
+        result(holder, holder(item={"id": "7", "name": "a"}), declared=True)
+
+
 def test_assigned_value_that_fits_no_option_is_refused():
     holder = create_model("Holder", item=(Public | Admin, ...))
     row = {"kind": "guest", "name": "ann", "mail": "secret"}

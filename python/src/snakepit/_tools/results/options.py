@@ -10,10 +10,10 @@ import contextlib
 import functools
 import sys
 from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import Misfit
-from snakepit._tools.hints.coreschema import with_children
+from snakepit._tools.hints.coreschema import inside, with_children
 from snakepit._tools.results import dropped, held, sources
 from snakepit._tools.results.schemakinds import CLASSES
 
@@ -35,9 +35,23 @@ class Option:
         self._validator.validate_python(value)
         return self._serializer(value)
 
+    def keys_in_doubt(self, value: Any) -> set[Any]:
+        """Gives the option's keys if a value fits it only by what its validators may have made."""
+        if self._validator.isinstance_python(value):
+            return set()
+        if not self._lenient_validator.isinstance_python(value):
+            return set()
+        maps = (part for part in inside(self._schema) if part["type"] == "typed-dict")
+        return {key for part in maps for key in part["fields"]}
+
     @functools.cached_property
     def _validator(self) -> Any:
-        return sys.modules["pydantic_core"].SchemaValidator(_without_code(self._schema))
+        schema = _without_code(self._schema, _WITHOUT_FIELDS)
+        return sys.modules["pydantic_core"].SchemaValidator(schema)
+
+    @functools.cached_property
+    def _lenient_validator(self) -> Any:
+        return sys.modules["pydantic_core"].SchemaValidator(_without_code(self._schema, _ANY))
 
     @functools.cached_property
     def _serializer(self) -> Callable[[Any], Any]:
@@ -74,16 +88,22 @@ class Box:
         """Serializes by the option that keeps the most, among those that validate the value.
 
         Raises:
-            Misfit: none does.
+            Misfit: none does, or the value may be meant for an option that keeps other keys.
         """
         if sources.has_no_fields(self.value):
             return self.value
         value = held.items_of(self.value) if isinstance(self.value, Iterator) else self.value
-        dumps = _dumps_by(self._candidates(), value)
+        options = self._candidates()
+        dumps = _dumps_by(options, value)
         if not dumps:
             msg = f"a field holds a `{type(self.value).__name__}` that fits no option of its union"
             raise Misfit(msg)
-        return max(dumps, key=_size)
+        best = max(dumps, key=_size)
+        in_doubt = set().union(*(option.keys_in_doubt(value) for option in options))
+        if in_doubt and (in_doubt - _keys_in(best)) & _keys_in(value):
+            msg = "a validator has made a map or an object, so its union's option is unclear"
+            raise Misfit(msg)
+        return best
 
     def _candidates(self) -> list[Option]:
         with contextlib.suppress(Exception):  # the author's discriminator raises anything
@@ -91,12 +111,11 @@ class Box:
         return list(self._options.values())
 
 
-def _without_code(schema: Core, *, is_field: bool = False) -> Core:
+def _without_code(schema: Core, made: Core) -> Core:
     """Copies a schema for a value that may be validated already, so that no validator runs again.
 
     A class takes its instances and any dict, which its serializer then validates. A validator
-    may have given a value another type. That may be anything in a declared field, and elsewhere
-    only what has no fields.
+    may have given a value another type, and the schema made says which are taken.
     """
     kind = schema["type"]
     ref = {"ref": schema["ref"]} if "ref" in schema else {}
@@ -104,24 +123,37 @@ def _without_code(schema: Core, *, is_field: bool = False) -> Core:
         choices = [{"type": "is-instance", "cls": schema["cls"]}, {"type": "dict"}]
         return {"type": "union", "choices": choices} | ref
     if kind.startswith("function-") or kind == "json":
-        before = _without_code(schema.get("schema", {"type": "any"}), is_field=is_field)
-        if kind not in ("function-after", "function-wrap"):
-            return before | ref
-        check = {"type": "no-info", "function": _refuse_fields}
-        after = {"type": "any"} if is_field else {"type": "function-plain", "function": check}
-        return {"type": "union", "choices": [before, after]} | ref
+        before = _without_code(schema.get("schema", _ANY), made)
+        may_convert = kind in ("function-after", "function-wrap")
+        return ({"type": "union", "choices": [before, made]} if may_convert else before) | ref
     kept = {k: v for k, v in schema.items() if k not in ("validation_alias", "serialization")}
     if kind == "generator":  # pydantic would check no item yet
         kept["type"] = "list"
-    is_field = is_field or kind == "typed-dict"
-    return with_children(kept, functools.partial(_without_code, is_field=is_field))
+    return with_children(kept, functools.partial(_without_code, made=made))
 
 
 def _refuse_fields(value: Any) -> Any:
-    if not sources.has_no_fields(value):
+    if isinstance(value, list | tuple | set | frozenset):
+        for item in value:
+            _refuse_fields(item)
+    elif not sources.has_no_fields(value):
         msg = "it has fields"
         raise ValueError(msg)
     return value
+
+
+_ANY: Final[Core] = {"type": "any"}
+_WITHOUT_FIELDS: Final[Core] = {
+    "type": "function-plain",
+    "function": {"type": "no-info", "function": _refuse_fields},
+}
+
+
+def _keys_in(value: Any) -> set[Any]:
+    """Gives the keys of all maps in a value."""
+    if isinstance(value, Mapping):
+        return set(value).union(*map(_keys_in, value.values()))
+    return set().union(*map(_keys_in, value)) if isinstance(value, list | tuple) else set()
 
 
 def _dumps_by(options: list[Option], value: Any) -> list[Any]:
