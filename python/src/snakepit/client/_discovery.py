@@ -141,7 +141,17 @@ def _run_bases() -> list[Path]:
         return [Path(named) / "snakepit", *_short_bases(f"snakepit-{uid}-{digest}")]
     temporary = Path(os.getenv("TMPDIR") or "/tmp")  # noqa: S108  as Go finds it
     bases = [session / "snakepit", temporary / f"snakepit-{uid}", *_short_bases(f"snakepit-{uid}")]
+    bases += _bases_in_data_dirs()
     return [*bases, Path("/run/snakepit")] if uid == 0 else bases
+
+
+def _bases_in_data_dirs() -> list[Path]:
+    """A user without a runtime directory has the sockets there. Only Linux lists its sockets."""
+    try:
+        table = os.fsdecode(Path("/proc/net/unix").read_bytes())
+    except OSError:
+        return []
+    return [Path(base) for base in re.findall(r"(?m) (/.*/run)/[0-9a-f]{8}/api\.sock$", table)]
 
 
 def _short_bases(name: str) -> list[Path]:
