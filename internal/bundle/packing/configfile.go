@@ -43,7 +43,11 @@ func locate(source string) (origin, error) {
 }
 
 // projectAround returns the root of the workspace or the project that a folder lies in, or else that folder.
+// A folder with its own list of requirements stays by itself, as in a pack.
 func projectAround(folder string) string {
+	if requirements, _ := bundle.ListsIn(folder); requirements != "" {
+		return folder
+	}
 	project := uvproject.Enclosing(folder, "")
 	if project != "" {
 		_, project = bundle.ListsIn(project) // settings of linters make no project
@@ -53,10 +57,15 @@ func projectAround(folder string) string {
 
 func locateAround(file string) (origin, error) {
 	dir := projectAround(filepath.Dir(file))
-	if config := configIn(dir); config != "" {
-		e := errdefs.New(errdefs.InvalidArguments, "%s has a %s, whose settings a deploy of one file would drop", dir, config)
-		e.Hint = "deploy the folder"
-		return origin{}, e
+	for between := filepath.Dir(file); ; between = filepath.Dir(between) {
+		if config := configIn(between); config != "" {
+			e := errdefs.New(errdefs.InvalidArguments, "%s has a %s, whose settings a deploy of one file would drop", between, config)
+			e.Hint = "deploy that folder"
+			return origin{}, e
+		}
+		if between == dir {
+			break
+		}
 	}
 	adapter, err := filepath.Rel(dir, file)
 	return origin{dir: dir, adapter: filepath.ToSlash(adapter)}, err

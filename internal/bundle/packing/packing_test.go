@@ -107,19 +107,20 @@ func TestFolderThatCannotBeABundleIsRefused(t *testing.T) {
 	large := folder(t, "weights")
 	check(t, os.Truncate(filepath.Join(large, "weights"), bundle.MaxSize+1))
 	for source, want := range map[string]string{
-		folder(t, "../secret", "link->../secret"):           "leaves the folder",
-		folder(t, "../app2/x", "pkg/link->../../app2"):      "leaves the folder",
-		folder(t, "../x", "snakepit.yaml->../x"):            "leaves the folder",
-		folder(t, "link->absent"):                           "leads nowhere",
-		folder(t, "a/to->../b", "b/to->../a"):               "a folder that contains it",
-		folder(t, `.dockerignore=logs\old`):                 "no valid pattern",
-		folder(t, "../.git/HEAD", "../.gitignore=app/*"):    `leaves "tools.py" out`,
-		folder(t, "second.py"):                              "has no snakepit.yaml",
-		folder(t, "a.txt") + "/a.txt":                       "neither a folder",
-		folder(t, "snakepit.yaml") + "/tools.py":            "whose settings a deploy of one file would drop",
-		folder(t, "b.py", ".snakepitignore=b.py") + "/b.py": `leaves "b.py" out`,
-		folder(t) + "/absent":                               "no such file",
-		large:                                               `"weights", the bundle is larger than 256 MiB`,
+		folder(t, "../secret", "link->../secret"):                                            "leaves the folder",
+		folder(t, "../app2/x", "pkg/link->../../app2"):                                       "leaves the folder",
+		folder(t, "../x", "snakepit.yaml->../x"):                                             "leaves the folder",
+		folder(t, "link->absent"):                                                            "leads nowhere",
+		folder(t, "a/to->../b", "b/to->../a"):                                                "a folder that contains it",
+		folder(t, `.dockerignore=logs\old`):                                                  "no valid pattern",
+		folder(t, "../.git/HEAD", "../.gitignore=app/*"):                                     `leaves "tools.py" out`,
+		folder(t, "second.py"):                                                               "has no snakepit.yaml",
+		folder(t, "a.txt") + "/a.txt":                                                        "neither a folder",
+		folder(t, "snakepit.yaml") + "/tools.py":                                             "whose settings a deploy of one file would drop",
+		folder(t, "b.py", ".snakepitignore=b.py") + "/b.py":                                  `leaves "b.py" out`,
+		folder(t, "pyproject.toml=[project]", "sub/a.py", "sub/snakepit.yaml") + "/sub/a.py": "whose settings",
+		folder(t) + "/absent":                                                                "no such file",
+		large:                                                                                `"weights", the bundle is larger than 256 MiB`,
 	} {
 		if _, err := packing.Scan(source); errdefs.ReasonOf(err) == "" || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
@@ -230,6 +231,7 @@ func TestIgnoreFilesWorkTogether(t *testing.T) {
 func TestNamedFileIsTheAdapterOfItsProjectOrFolder(t *testing.T) {
 	t.Parallel()
 	for source, want := range map[string]string{
+		folder(t, "pyproject.toml=[project]", "sub/a.py", "sub/requirements.txt") + "/sub/a.py":    `adapter: "a.py", requirements: requirements.txt`,
 		folder(t, "second.py") + "/second.py":                                                      `adapter: "second.py"`,
 		folder(t, "pyproject.toml=[project]", "uv.lock", "src/notes/api.py") + "/src/notes/api.py": `adapter: "src/notes/api.py"`,
 		folder(t, "pyproject.toml=[project]", "src/notes/api.py") + "/src/notes/api.py":            `adapter: "src/notes/api.py", project: .`,
