@@ -48,7 +48,7 @@ func (a *attempt) session() *sessions.Entry {
 func (a *attempt) endInMemory(s *sessions.Entry) *durability.Pending {
 	c, h := a.call, a.call.host
 	took, _ := a.grant.SlotTime(a.began, h.clock(), h.epoch)
-	p := h.sessions.Memory.Ended(sessions.Durable(s), durability.EndedCall{
+	p := h.sessions.Memory.Ended(s.Durable(), durability.EndedCall{
 		Grant: a.grant, Run: a.onWorker, Tool: c.req.Tool, Deadline: c.ctx.deadline, ArrivedAt: h.epoch.Add(c.arrived), Took: took, HasOpened: a.turn.HasOpened(),
 	})
 	if p != nil && c.span != nil {

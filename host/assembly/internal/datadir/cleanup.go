@@ -13,7 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/plugin"
 )
 
-// CleanupConfig says where Cleanup looks. Its fields are those of embed.CleanupConfig.
+// CleanupConfig says where Cleanup looks. Its fields are those of assembly.CleanupConfig.
 type CleanupConfig struct {
 	DataDir    string // empty: none
 	Instance   string // empty: DataDir itself and all its instances
@@ -21,7 +21,7 @@ type CleanupConfig struct {
 	DryRun     bool   // Cleanup reports, and changes nothing
 }
 
-// Cleanup removes what dead hosts left, and reports it. embed.Cleanup states what it promises.
+// Cleanup removes what dead hosts left, and reports it. assembly.Cleanup states what it promises.
 func Cleanup(ctx context.Context, cfg CleanupConfig) (Report, error) {
 	c := &cleanup{
 		dryRun: cfg.DryRun, allFolders: cfg.RunFolders, seen: map[string]bool{},

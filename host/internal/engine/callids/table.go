@@ -71,7 +71,7 @@ type Table struct {
 // New makes an empty table. Lookups of unknown ids wait until [Table.Settle] is called.
 func New(cfg Config, engine Engine, table *sessions.Table) *Table {
 	return &Table{
-		cfg: cfg, engine: engine, sessions: table, running: sessions.ResumedIn(table), started: time.Now(),
+		cfg: cfg, engine: engine, sessions: table, running: table.Resumed(), started: time.Now(),
 		results: results.NewTable(cfg.ResultMemory),
 		kept:    keptresults.New(cfg.ResultMemory),
 		settled: make(chan struct{}),

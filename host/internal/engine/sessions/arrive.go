@@ -100,7 +100,7 @@ func (s *slot) loadMemory(ctx context.Context) error {
 
 func (s *slot) beginLoad(ctx context.Context) (*load, error) {
 	entry := s.turn.entry
-	if err := s.lifecycle.Memory.AdmitLoad(ctx, Durable(entry), s.grant); err != nil {
+	if err := s.lifecycle.Memory.AdmitLoad(ctx, entry.Durable(), s.grant); err != nil {
 		return nil, err
 	}
 	limit := s.grant.Pool().Config().StartTimeout
@@ -136,7 +136,7 @@ func (l *load) end(err error) error {
 		err = l.overdue(err)
 	}
 	l.tellPool(err)
-	return l.lifecycle.Memory.LoadEnded(Durable(l.entry), l.grant, err)
+	return l.lifecycle.Memory.LoadEnded(l.entry.Durable(), l.grant, err)
 }
 
 // overdue rewrites the error of a load that has exceeded start_timeout, so that it names that limit. It also logs the
@@ -154,7 +154,7 @@ func (l *load) overdue(err error) error {
 // makes that worker the session's home and returns ErrHomeChanged. The session's calls can then run there, and shrink or
 // repair the memory. Otherwise it returns err.
 func (s *slot) followMemory(ctx context.Context, err error) error {
-	m := s.lifecycle.Memory.StuckAt(Durable(s.turn.entry), s.grant)
+	m := s.lifecycle.Memory.StuckAt(s.turn.entry.Durable(), s.grant)
 	if m == nil || s.grant.IsAway() || s.turn.MoveHome(ctx, m) != nil {
 		return err
 	}

@@ -92,7 +92,7 @@ func (f *Follower) moveTakes() time.Duration {
 // whyStays returns the reason why the session can't leave its home now, or "" if the session can leave.
 func (f *Follower) whyStays(home *pool.Member) string {
 	l, s := f.lifecycle, f.session
-	obstacle := l.Memory.Transfer(Durable(s)).Obstacle()
+	obstacle := l.Memory.Transfer(s.Durable()).Obstacle()
 	switch {
 	case poolset.HasSessionHooks(home):
 		return staysForHooks
@@ -129,7 +129,7 @@ func (f *Follower) MayRunIn(ctx context.Context, g *pool.Grant) bool {
 	if f == nil || f.ticket.MovesFrom() == nil {
 		return true
 	}
-	home, memory := f.ticket.MovesFrom(), f.lifecycle.Memory.Transfer(Durable(f.session))
+	home, memory := f.ticket.MovesFrom(), f.lifecycle.Memory.Transfer(f.session.Durable())
 	isUnsaved := memory.IsUnsaved()
 	switch {
 	case !f.session.State().IsAt(home), f.whyStays(home) != "":

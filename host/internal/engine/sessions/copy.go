@@ -183,5 +183,5 @@ func (l *Lifecycle) copyInTurn(ctx context.Context, s *Entry, to driver.SessionI
 	if err != nil {
 		return driver.Session{}, err
 	}
-	return l.Memory.Copy(ctx, Durable(s), at.durable(), to)
+	return l.Memory.Copy(ctx, s.Durable(), at.durable(), to)
 }

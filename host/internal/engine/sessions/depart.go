@@ -262,7 +262,7 @@ func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, erro
 		return calledOff, errdefs.Wrap(why, err, "the session stays, since its save hook couldn't run")
 	case why == errdefs.WorkerCrashed && d.rules.takesOff: // The session loses its home, as in any crash.
 		l.Memory.NoteFailedSave(d.home.Pool(), d.session.id)
-		l.Memory.NoteLastHook(Durable(d.session), durability.HookMissed)
+		l.Memory.NoteLastHook(d.session.Durable(), durability.HookMissed)
 		return overtaken, nil
 	}
 	if refusal := d.refusal(err); refusal != nil {
@@ -270,7 +270,7 @@ func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, erro
 	}
 	l.logStateLost(d.session.id, d.home.ID(), err)
 	l.Memory.NoteFailedSave(d.home.Pool(), d.session.id)
-	l.Memory.NoteLastHook(Durable(d.session), durability.HookMissed)
+	l.Memory.NoteLastHook(d.session.Durable(), durability.HookMissed)
 	return departed, nil
 }
 
@@ -319,7 +319,7 @@ func (d *departure) beginMemory(ctx context.Context, s *slot, record driver.Sess
 
 // keepForLastCheckpoint gives the save hook's result to the checkpoint that follows a stop.
 func (d *departure) keepForLastCheckpoint(ctx context.Context) {
-	d.lifecycle.Memory.KeepSaved(ctx, Durable(d.session), d.saved)
+	d.lifecycle.Memory.KeepSaved(ctx, d.session.Durable(), d.saved)
 	d.session.noteSavedForStop()
 }
 
@@ -376,7 +376,7 @@ func (d *departure) endResources(ctx context.Context, s *slot, record driver.Ses
 
 func (d *departure) noteFailedEnd(err error) {
 	d.lifecycle.logNotTold(d.session.id, d.home, err)
-	d.lifecycle.Memory.NoteLastHook(Durable(d.session), durability.HookMissed)
+	d.lifecycle.Memory.NoteLastHook(d.session.Durable(), durability.HookMissed)
 }
 
 // runHook runs a hook, and returns its result. If the hook is cancelled, runHook also waits for it to stop.
@@ -385,7 +385,7 @@ func (d *departure) runHook(ctx context.Context, s *slot, hook Hook) (result []b
 	if err != nil {
 		return nil, false, err
 	}
-	d.lifecycle.Memory.NoteLastHook(Durable(d.session), durability.HookBegun)
+	d.lifecycle.Memory.NoteLastHook(d.session.Durable(), durability.HookBegun)
 	defer s.awaitStop()
 	result, err = s.finish(ctx, hook.Name, run)
 	return result, true, err

@@ -6,9 +6,6 @@
 // driver.Registry keeps the record of each session. This package asks the registry when a session is opened, moved or
 // closed, and never for a call of a known session.
 //
-// This package is internal to Snakepit. The public package host/session has aliases of some of its types. Add no exported
-// methods to those types, because the methods would become public too.
-//
 // # Concurrency
 //
 // All types but [Turn] are safe for concurrent use, and a known session is found without a lock. The mutex of an [Entry]

@@ -128,7 +128,7 @@ func (l *Lifecycle) giveUpWorker(ctx context.Context, s *Entry, why Reason, hasD
 		return isKept
 	}
 	if !isLocal && l.Memory.IsAwake(s.id) {
-		l.Memory.Rest(ctx, Durable(s))
+		l.Memory.Rest(ctx, s.Durable())
 		return isKept
 	}
 	if !l.enterUnlessEnding() {
@@ -146,7 +146,7 @@ func (l *Lifecycle) giveUpWorker(ctx context.Context, s *Entry, why Reason, hasD
 	v, err := d.run(ctx)
 	switch v {
 	case departed:
-		if !isLocal && l.Memory.Unload(ctx, Durable(s)) {
+		if !isLocal && l.Memory.Unload(ctx, s.Durable()) {
 			s.ForgetSaved()
 		}
 	case nothingSaved:

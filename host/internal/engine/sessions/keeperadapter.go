@@ -7,9 +7,8 @@ import (
 	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
-// Durable returns a session as the [durability.Keeper] sees it, without allocating. It isn't a method of Entry, because
-// the alias in host/session would make such a method public API.
-func Durable(s *Entry) durability.Session { return durableSession{s} }
+// Durable returns the session as the [durability.Keeper] sees it, without allocating.
+func (s *Entry) Durable() durability.Session { return durableSession{s} }
 
 // durableSession implements [durability.Session].
 type durableSession struct{ *Entry }
@@ -39,7 +38,7 @@ type durableSessions struct{ lifecycle *Lifecycle }
 
 func (d durableSessions) Find(id driver.SessionID) durability.Session {
 	if s := d.lifecycle.Find(id); s != nil {
-		return Durable(s)
+		return s.Durable()
 	}
 	return nil
 }

@@ -77,7 +77,7 @@ func (l *Lifecycle) saveAhead(ctx context.Context, workers []poolstatus.Worker) 
 func (l *Lifecycle) storeSaved(ctx context.Context, s *Entry) error {
 	ctx, cancel := l.withSealTime(ctx)
 	defer cancel()
-	return l.Memory.StoreSaved(ctx, Durable(s))
+	return l.Memory.StoreSaved(ctx, s.Durable())
 }
 
 // saveTheRest runs the save hooks that EndResources has left out, because the session was in a call or the time was
@@ -90,7 +90,7 @@ func (l *Lifecycle) saveTheRest(ctx context.Context, workers []poolstatus.Worker
 		for _, s := range l.AtHome(m) {
 			if err := l.saveForStop(ctx, s, m); err != nil {
 				l.logStateLost(s.id, m.ID(), err)
-				l.Memory.NoteLastHook(Durable(s), durability.HookMissed)
+				l.Memory.NoteLastHook(s.Durable(), durability.HookMissed)
 			}
 		}
 	})

@@ -102,7 +102,7 @@ func NewLifecycle(cfg Config, life *lifetime.Lifetime) *Lifecycle {
 		LacksMemory: cfg.LacksMemory, CloseHookWait: CloseHookWait, MaxSessions: cfg.MaxSessions, SharePerToken: cfg.SharePerToken,
 	})
 	l.rest = l.giveUpWorker
-	l.engine.Memory = func(s *Entry) checkpoint.Record { return l.Memory.Adopt(Durable(s)) }
+	l.engine.Memory = func(s *Entry) checkpoint.Record { return l.Memory.Adopt(s.Durable()) }
 	l.shares = newShares(l.registry.Memories(), cfg.MaxSessions)
 	l.ended = &endedStates{states: l.registry}
 	return l
@@ -114,7 +114,7 @@ func (l *Lifecycle) Connect(pools *poolset.Set, calls Calls) { l.pools, l.calls 
 // Start starts the goroutines that expire sessions, take checkpoints, and restore the sessions from TakeDeparted. They run
 // until ctx ends. Start doesn't block.
 func (l *Lifecycle) Start(ctx context.Context) {
-	l.life.Go(func() { l.Sweep(ctx, 0) })
+	l.life.Go(func() { l.Sweep(ctx) })
 	l.life.Go(func() { l.renewConnected(ctx) })
 	l.life.Go(func() { l.Memory.Run(ctx) })
 	l.life.Go(func() { l.restoreDeparted(ctx) })

@@ -171,7 +171,7 @@ func (m *move) prepare(ctx context.Context, s State) error {
 		return errdefs.New(errdefs.WorkerHung, "the hook that saves the session doesn't stop")
 	}
 	next := durability.NodeMove{To: m.to.Node, Saved: saved, NeedsAllKeys: m.reason.needsAllKeys, RoomCheck: m.to.roomCheck}
-	if err := m.lifecycle.Memory.SealForNode(ctx, Durable(m.session), next); err != nil {
+	if err := m.lifecycle.Memory.SealForNode(ctx, m.session.Durable(), next); err != nil {
 		return err
 	}
 	if len(saved) == 0 {

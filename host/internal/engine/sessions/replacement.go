@@ -43,7 +43,7 @@ func (l *Lifecycle) EmptyHome(ctx context.Context, m *pool.Member) {
 	all := l.AtHome(m)
 	if hasWritingHooks(m) {
 		for _, s := range all {
-			l.Memory.NoteLastHook(Durable(s), durability.HookExpected)
+			l.Memory.NoteLastHook(s.Durable(), durability.HookExpected)
 		}
 	}
 	h.beginAll(ctx, all)
@@ -158,7 +158,7 @@ func (h *leavingHome) awaitSlot(ctx context.Context, r slotRequest) bool {
 func (l *Lifecycle) noteSkippedHooks(m *pool.Member) {
 	if hasOwnLeavingHook(m) { // Resources that haven't ended need no note here: the worker tracks them itself.
 		for _, s := range l.AtHome(m) {
-			l.Memory.NoteLastHook(Durable(s), durability.HookMissed)
+			l.Memory.NoteLastHook(s.Durable(), durability.HookMissed)
 		}
 	}
 }

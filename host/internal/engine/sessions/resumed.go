@@ -20,9 +20,8 @@ type ResumedCalls struct {
 	ended map[driver.SessionID][]chan struct{} // each is closed when its call has ended
 }
 
-// ResumedIn returns the resumed calls of a table's sessions. It isn't a method of Table, because the alias in host/session
-// would make such a method public API.
-func ResumedIn(t *Table) *ResumedCalls { return &t.resumed }
+// Resumed returns the resumed calls of the table's sessions.
+func (t *Table) Resumed() *ResumedCalls { return &t.resumed }
 
 // Add registers a resumed call of a session. The caller calls remove when that call has ended.
 func (r *ResumedCalls) Add(id driver.SessionID) (remove func()) {

@@ -36,7 +36,7 @@ func (l *Lifecycle) endResourcesAt(ctx context.Context, m *pool.Member) {
 	for _, s := range all {
 		// One session's hook may crash the worker before the other sessions' hooks have run, so mark all sessions first.
 		if !s.Busy() && !poolset.WorkerHasEnded(m) {
-			l.Memory.NoteLastHook(Durable(s), durability.HookExpected)
+			l.Memory.NoteLastHook(s.Durable(), durability.HookExpected)
 		}
 	}
 	for _, s := range all {
@@ -63,7 +63,7 @@ func (l *Lifecycle) endResourcesAt(ctx context.Context, m *pool.Member) {
 func (l *Lifecycle) noteSkippedStop(s *Entry, home *pool.Member, err error) {
 	l.logNotTold(s.id, home, err)
 	if errdefs.ReasonOf(err) == errdefs.WorkerCrashed || poolset.WorkerHasEnded(home) {
-		l.Memory.NoteLastHook(Durable(s), durability.HookMissed)
+		l.Memory.NoteLastHook(s.Durable(), durability.HookMissed)
 	}
 }
 

@@ -14,9 +14,8 @@ import (
 // entry of the Raft log.
 const maxPlainEnds = 256
 
-// Sweep ends unused sessions as soon as their time to live has passed, until ctx ends. The duration is ignored, and
-// remains only because the signature is public through package host/session.
-func (t *Table) Sweep(ctx context.Context, _ time.Duration) {
+// Sweep ends unused sessions as soon as their time to live has passed, until ctx ends.
+func (t *Table) Sweep(ctx context.Context) {
 	w := &sweep{table: t, lines: map[bottleneck]*line{}, warning: rate.Sometimes{Interval: recheckMost}}
 	defer w.enders.Wait()
 	defer t.stopTimers()

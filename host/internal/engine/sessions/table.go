@@ -62,8 +62,7 @@ type Table struct {
 	lease atomic.Pointer[leaseTerm]
 }
 
-// Engine is what the table needs of its [Lifecycle]. It's a struct of functions, not an interface, because that form is
-// public through package host/session.
+// Engine is what the table needs of its [Lifecycle].
 type Engine struct {
 	// Pool finds a pool by its name; nil: there is none.
 	Pool func(name string) *pool.Pool
