@@ -271,7 +271,7 @@ func TestProgressWithAnEndlessTotalIsReportedWithoutIt(t *testing.T) {
 	token := d.token(t)
 	d.want(t, token, "POST /v1/tools/local_endless", asJob+"a", "202")
 	eventually(t, "the job reports progress", func() bool {
-		return strings.Contains(d.ask(t.Context(), token, "GET /v1/jobs/a"), `{"done":1,"message":"counting","total":0}`)
+		return strings.Contains(d.ask(t.Context(), token, "GET /v1/jobs/a"), `{"done":1,"total":0,"message":"counting"}`)
 	})
 	d.want(t, token, "DELETE /v1/jobs/a", "", "20")
 }
