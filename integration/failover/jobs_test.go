@@ -113,11 +113,20 @@ func (s jobSite) configure(t *testing.T, knobs ...string) {
 // strikeJobs submits jobsPerFault jobs around each fault, waits for the end of all, and judges them.
 func (s jobSite) strikeJobs(t *testing.T, faults []jobFault, usualCount int) {
 	t.Helper()
-	seed, count := jobSeed(), program.Rounds(usualCount)
-	t.Logf("SNAKEPIT_TEST_SEED=%d SNAKEPIT_TEST_ROUNDS=%d", seed, count)
 	load := s.newErrands()
 	load.hasNeeds = true
-	firstTick, stopCalls := load.nextTick(), s.startPlainCalls()
+	firstTick := load.nextTick()
+	blows := s.strikeAll(t, load, faults, usualCount)
+	s.judgeSchedule(load, firstTick)
+	s.judgeJobs(t, load, blows)
+}
+
+// strikeAll strikes with the faults in a seeded order, while plain calls go on.
+func (s jobSite) strikeAll(t *testing.T, load *errands, faults []jobFault, usualCount int) []blow {
+	t.Helper()
+	seed, count := jobSeed(), program.Rounds(usualCount)
+	t.Logf("SNAKEPIT_TEST_SEED=%d SNAKEPIT_TEST_ROUNDS=%d", seed, count)
+	stopCalls := s.startPlainCalls()
 	order := rand.New(rand.NewPCG(seed, 0))
 	var blows []blow
 	for i := range count {
@@ -128,8 +137,7 @@ func (s jobSite) strikeJobs(t *testing.T, faults []jobFault, usualCount int) {
 		blows = append(blows, s.strikeOnce(faults[i%len(faults)], load, dice))
 	}
 	t.Log(stopCalls())
-	s.judgeSchedule(load, firstTick)
-	s.judgeJobs(t, load, blows)
+	return blows
 }
 
 func (s jobSite) newErrands() *errands {

@@ -130,10 +130,11 @@ func TestJobsOfTheLastReleaseOnSQLiteOutliveItsUpgrade(t *testing.T) {
 	n.install(programOf(t, release.Newest()))
 	n.begin()
 	n.await()
-	s.strikeJobs(t, []jobFault{{name: "an upgrade", strike: func(jobRound) {
+	load := s.newErrands() // That release has neither declared schedules nor needs.
+	s.judgeJobs(t, load, s.strikeAll(t, load, []jobFault{{name: "an upgrade", strike: func(jobRound) {
 		n.install(binary)
 		n.tool("upgrade")
-	}}}, 2)
+	}}}, 2))
 }
 
 // BenchmarkMillionIDs measures the most that a node has of memory and disk while ids come and expire, once both are level.

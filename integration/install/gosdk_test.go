@@ -106,6 +106,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/host/snakepittest"
+	"github.com/snakepit-go/snakepit/proto/values"
 
 	"shop/tools"
 )

@@ -115,11 +115,23 @@ func release(t *testing.T, root, proxy string) {
 	defer archive.Close()
 	w := zip.NewWriter(archive)
 	for _, name := range program.Files(t) {
-		add(t, w, root, name)
+		if !isInNestedModule(root, name) {
+			add(t, w, root, name)
+		}
 	}
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// isInNestedModule tells the files that a module proxy leaves out.
+func isInNestedModule(root, name string) bool {
+	for dir := filepath.Dir(name); dir != "."; dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(root, dir, "go.mod")); err == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // add puts a file of the checkout into the module's archive.
