@@ -1,7 +1,7 @@
 """Tools that count, inside the worker, how many calls run at once."""
 
-import sys
 import os
+import sys
 import threading
 import time
 import traceback
