@@ -227,8 +227,8 @@ func one(c *host.Config, _ *drivertest.Launcher) { c.Pools[0].Size = 1 }
 // rarely is the heartbeat of tests that last for days, whose probes would take minutes.
 var rarely = pool.Heartbeat{Interval: 24 * time.Hour}
 
-// forDays is inBubble for such a test.
-func forDays(t *testing.T, change func(*host.Config, *drivertest.Launcher), test func(r *rig)) {
+// inBubbleForDays is inBubble for such a test.
+func inBubbleForDays(t *testing.T, change func(*host.Config, *drivertest.Launcher), test func(r *rig)) {
 	t.Helper()
 	inBubble(t, func(c *host.Config, l *drivertest.Launcher) {
 		change(c, l)

@@ -76,7 +76,7 @@ func (r *rig) wantHomes(want int) {
 
 func TestWithoutATTLOnlySessionsWithoutDataAndThoseOfMCPExpire(t *testing.T) {
 	registry := registry.NewLocal(0)
-	forDays(t, keptIn(registry, &keeping{hasNoHooks: true}, sleepAfter(-1)), func(r *rig) {
+	inBubbleForDays(t, keptIn(registry, &keeping{hasNoHooks: true}, sleepAfter(-1)), func(r *rig) {
 		for _, id := range []driver.SessionID{"memory", withUUID, "t/" + forMCP} {
 			r.remembers(id, "a", "a", 0)
 		}
@@ -111,7 +111,7 @@ func TestIdleSessionIsKeptIfItsSaveHookGivesBytes(t *testing.T) {
 		}
 		return nil
 	}}
-	forDays(t, keptIn(registry.NewLocal(0), k), func(r *rig) {
+	inBubbleForDays(t, keptIn(registry.NewLocal(0), k), func(r *rig) {
 		for id, text := range map[driver.SessionID]string{"cart": "tea", "empty": "", "failing": "jam"} {
 			r.must(driver.Request{Tool: "say", Session: id, Payload: []byte(text)})
 		}
@@ -158,7 +158,7 @@ func TestIdleStrictSessionGivesUpOnlyAWorkerOfItsOwnAndGoesOn(t *testing.T) {
 }
 
 func TestSessionTTLHoldsForSessionsThatExist(t *testing.T) {
-	forDays(t, keptIn(registry.NewLocal(0), &keeping{hasNoHooks: true}), func(r *rig) {
+	inBubbleForDays(t, keptIn(registry.NewLocal(0), &keeping{hasNoHooks: true}), func(r *rig) {
 		setTTL := func(ttl time.Duration) {
 			conf := pool.Config{Name: "ml", Command: driver.Command{Path: "fake", Adapter: "fake.py"}, Size: 1, SessionTTL: ttl, Heartbeat: rarely}
 			if _, err := r.Reconfigure(r.Context(), []pool.Config{conf}); err != nil {
@@ -181,7 +181,7 @@ func TestSessionTTLHoldsForSessionsThatExist(t *testing.T) {
 
 func TestDefaultHourInAStoredRecordDeletesNoData(t *testing.T) {
 	registry := registry.NewLocal(0)
-	forDays(t, func(c *host.Config, _ *drivertest.Launcher) {
+	inBubbleForDays(t, func(c *host.Config, _ *drivertest.Launcher) {
 		c.Registry = registry
 		for id, ttl := range map[driver.SessionID]time.Duration{"ml-data": time.Hour, "ml-empty": time.Hour, "gone-data": time.Hour, "gone-empty": 0, "gone-chosen": day} {
 			pool, kind, _ := strings.Cut(string(id), "-")
@@ -300,7 +300,7 @@ func TestLocalSessionWaitsForCheckpointsOnlyIfTheKnobIsSet(t *testing.T) {
 
 func TestIdleLocalSessionWithDataStaysInItsWorker(t *testing.T) {
 	registry := registry.NewLocal(0)
-	forDays(t, keptIn(registry, &keeping{}), func(r *rig) {
+	inBubbleForDays(t, keptIn(registry, &keeping{}), func(r *rig) {
 		for id, text := range map[driver.SessionID]string{"saved": "tea", "empty": "", "state": ""} {
 			r.must(driver.Request{Tool: "say", Session: id, Payload: []byte(text), Availability: driver.AvailabilityLocal})
 		}

@@ -322,7 +322,7 @@ func TestUnusedSessionsAreSwept(t *testing.T) {
 
 func TestSessionWithoutATimeToLiveStays(t *testing.T) {
 	change := func(c *host.Config, _ *drivertest.Launcher) { c.SessionTTL = -1 }
-	forDays(t, change, func(r *rig) {
+	inBubbleForDays(t, change, func(r *rig) {
 		r.must(driver.Request{Tool: "echo", Session: "s"})
 		time.Sleep(7 * 24 * time.Hour)
 		r.must(driver.Request{Tool: "echo", Session: "s", MustExist: true})
