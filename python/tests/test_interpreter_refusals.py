@@ -83,6 +83,7 @@ def test_watched_functions_are_kept_as_those_of_their_module(landlocked):
 
 
 def test_restore_of_files_is_no_ignored_change_of_a_cell(landlocked):
+    landlocked.run("1")  # Only a session that has had a call has something to save.
     (landlocked.files / "kept").touch(0o700)
     os.utime(landlocked.files / "kept", (5, 5))
     landlocked.sleep()
