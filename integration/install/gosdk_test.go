@@ -113,6 +113,8 @@ import (
 
 var weights []byte
 
+var _ = values.UnmarshalInput // A release's page needn't use the package.
+
 func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
