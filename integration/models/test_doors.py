@@ -117,7 +117,8 @@ def test_generation_in_a_thread_ends_with_its_call(tmp_path, knob):
         for _ in range(5):
             host.cancel_after_a_chunk("generate")
             wait_until(lambda: host.call("state") == idle, 10)  # 1000 tokens take far longer
-        assert "max_new_tokens" in str(host.call("generate", tokens=-1))
+        assert host.call("generate", tokens=-1)["exception"]["type"] == "ValueError"
+        wait_until(lambda: "max_new_tokens" in host.log.read_text(), 10)
         assert host.call("generate", tokens=5) == words
         assert "ctx.thread" not in host.log.read_text()
         host.cancel_after_a_chunk("leaky")
