@@ -32,7 +32,8 @@ that its first caller asked for.
   where the hint allows ``None`` and no ``float``.
 - A value for a union has the fields of its own class, or of the option that a ``Literal`` or a
   ``Discriminator`` chooses, or else of the option that drops the fewest. If a model's field holds
-  a value that fits no option of its union, the call fails.
+  a value that fits no option of its union, a map whose option its types leave unclear, or a plain
+  value in the place of a secret, the call fails.
 - A model for a hint without fields, such as ``Any`` or ``dict``, has all fields of its own class.
 - An instance of a SQLModel table is loaded again after a commit. If its database session is closed,
   the call fails.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import sys
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
@@ -29,17 +30,24 @@ _SCALARS_AS_TEXT: Final = ("datetime", "date", "time", "timedelta", "bytes", "co
 _OPAQUE: Final = ("is-instance", "chain", "lax-or-strict", "json-or-python", "custom-error")
 
 
+def unexpected() -> Exception:
+    """Makes the exception at which a union tries its next option."""
+    return sys.modules["pydantic_core"].PydanticSerializationUnexpectedValue("")  # type: ignore[no-any-return]
+
+
 def fitted(kinds: list[Any], others: list[Core], rivals: tuple[Any, ...], value: Any) -> Any:
     """Gives an instance of one of the classes, unless one of the other options is for the value.
 
     An instance of a rival is for another option of a union further out, as in list[A] | list[B].
     """
-    if type(value) in kinds or type(value) in rivals or value is None:
+    if type(value) in kinds or value is None:
         return value
     for base in type(value).__mro__:
         if base in kinds:
             dropped.note_for_model(value, base, _extra_sent(value, base))
             return masks.masked_instance(value, base)
+        if base in rivals and isinstance(value, tuple(kinds)):
+            raise unexpected()  # pydantic would let a base class take it
     if isinstance(value, (*kinds, *rivals)):
         return value
     if others and sources.has_no_fields(value):

@@ -8,7 +8,6 @@ from __future__ import annotations
 import contextlib
 import datetime as dt
 import functools
-import operator
 import sys
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any, Final
@@ -17,6 +16,7 @@ from snakepit._tools.hints import Misfit
 from snakepit._tools.hints.coreschema import (
     Core,
     children,
+    inside,
     is_file_check,
     with_children,
 )
@@ -34,10 +34,12 @@ from snakepit._tools.results.schemakinds import (
     UNIONS,
     UNTYPED,
     WRAPPERS,
+    unexpected,
 )
 from snakepit._values import expired
 from snakepit._values.annotations import read_signature
 from snakepit._values.contents import Unfaithful
+from snakepit._values.libraries import is_secret
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -87,17 +89,19 @@ def _as_decimal(value: Any) -> Any:
     return Decimal(repr(value)) if type(value) in (int, float) else value
 
 
+def _as_secret(value: Any) -> Any:
+    if value is not None and not is_secret(value):
+        msg = f"a field holds a `{type(value).__name__}` in the place of a secret"
+        raise Misfit(msg)
+    return value
+
+
 def _reloaded(value: Any) -> Any:
     try:
         expired.reload(value)
     except Unfaithful as e:
         raise Misfit(str(e)) from e
     return value
-
-
-def _unexpected() -> Exception:
-    """Makes the exception at which a union tries its next option."""
-    return sys.modules["pydantic_core"].PydanticSerializationUnexpectedValue("")  # type: ignore[no-any-return]
 
 
 class _Rewriter:
@@ -180,7 +184,8 @@ class _Rewriter:
         if own["type"] == "function-wrap":
             handled = self.rewrite(own.get("schema", bare))
             return _ANY | {"serialization": changed | {"schema": handled}}
-        return self._body(bare) | {"serialization": changed}
+        made = self._body(bare) | {"serialization": changed}
+        return _through(_as_secret, made) if _is_secrets_own(schema) else made
 
     def _body(self, schema: Core) -> Core:
         kind = schema["type"]
@@ -215,14 +220,29 @@ class _Rewriter:
         with self._among([*self._rivals, *classes]):
             made = with_children(schema, self._as_given)
         is_tagged = schema["type"] == "tagged-union"
-        if not classes or (is_tagged and None not in classes):
+        has_secret = any(map(_is_secrets_own, inside(schema)))
+        if not (classes or has_secret) or (is_tagged and None not in classes):
             return made  # rewrite has made an instance of one of the classes
-        opened = with_children(made, functools.partial(_through, operator.attrgetter("value")))
+        choices = schema["choices"] if is_tagged else dict(enumerate(children(schema)))
+        options = {key: self._alone(choice) for key, choice in choices.items()}
+        if not is_tagged:
+            self._rank(list(options.values()), list(choices.values()))
+        openers = iter([option.opener() for option in options.values()])
+        opened = with_children(made, lambda choice: _through(next(openers), choice))
         if is_tagged:
             opened["discriminator"] = Box.tag
-        choices = schema["choices"].items() if is_tagged else enumerate(children(schema))
-        options = {key: self._alone(choice) for key, choice in choices}
-        return _through(functools.partial(Box, options, schema.get("discriminator")), opened)
+        box = functools.partial(Box, options, schema.get("discriminator"), has_secret)
+        return _through(box, opened)
+
+    def _rank(self, options: list[Option], choices: list[Core]) -> None:
+        """Tells each option the narrower ones. pydantic prefers any that fits more exactly."""
+        named = [tuple(o["cls"] for o in self._options(c) if o["type"] in CLASSES) for c in choices]
+        for option, choice, own in zip(options, choices, named, strict=True):
+            others = (kind for kinds in named for kind in kinds if kind not in own)
+            option.subclasses = tuple(kind for kind in others if issubclass(kind, own))
+            if _is_plain_map(choice) and not self._has_classes(choice):
+                rivals = (o for o, c in zip(options, choices, strict=True) if self._has_classes(c))
+                option.hiding_maps = [rival for rival in rivals if rival.hides_keys()]
 
     def _alone(self, choice: Core) -> Option:
         definitions = list(self._definitions.values())
@@ -278,13 +298,13 @@ class _Rewriter:
 
     def _form(self, kind: type, value: Any) -> Any:
         if not isinstance(value, kind):
-            raise _unexpected()
+            raise unexpected()
         is_datetime = isinstance(value, dt.datetime)  # which is a date too
         return held.form_of(value, dt.datetime if is_datetime else kind)
 
     def _instance(self, kind: Any, value: Any) -> Any:
         if not isinstance(value, kind):
-            raise _unexpected()
+            raise unexpected()
         return self._json_value(value)
 
 
@@ -297,6 +317,17 @@ def _without_file_serializer(schema: Core) -> Core:
 
 def _fields_of_call(schema: Core) -> list[Core]:
     return [parameter["schema"] for parameter in schema["arguments_schema"]["arguments_schema"]]
+
+
+def _is_secrets_own(schema: Core) -> bool:
+    function = schema.get("serialization", {}).get("function")
+    return getattr(function, "__name__", "") in ("_serialize_secret", "_serialize_secret_field")
+
+
+def _is_plain_map(schema: Core) -> bool:
+    """Reports whether a schema has a map, and no serializer of the author."""
+    parts = list(inside(schema))
+    return any(p["type"] in MAPS for p in parts) and not any("serialization" in p for p in parts)
 
 
 def _is_open_tuple(schema: Core) -> bool:
