@@ -8,11 +8,14 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
@@ -256,4 +259,19 @@ func TestFilesThatTheJournalOwesCountAgainstTheDisk(t *testing.T) {
 	r.saveSmall("first", "fits")
 	_, err := r.receiveSmall("second", "doesn't")
 	wantReason(t, err, errdefs.DiskFull)
+}
+
+func TestSmallCheckpointReachesANodeWithoutPutSmall(t *testing.T) {
+	n, a, b, _ := newNetwork(t)
+	b.setFault(func(ctx context.Context) error {
+		if method, _ := grpc.Method(ctx); strings.HasSuffix(method, "/PutSmall") {
+			return errdefs.New(errdefs.Unimplemented, "unknown method PutSmall")
+		}
+		return nil
+	})
+	a.withJournal().saveSmall("ann", "tea")
+	n.wantNodes("ann", "a", "b")
+	if got := b.puts.Load(); got != 1 {
+		t.Errorf("the node got %d puts; want 1", got)
+	}
 }
