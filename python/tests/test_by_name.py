@@ -93,6 +93,8 @@ BODIES = {
         f'other("call", args, kwargs)\nkey = other(kwargs)\n{FORWARD}',
         f'for v in kwargs.values():\n if D:\n  raise KeyError(f"{{args}} {{kwargs}}")\n{FORWARD}',
         'other(kwargs)\nreturn f(*args, **kwargs, lang="de" if D else "en")',
+        "other(kwargs)\nreturn f(*args, **kwargs, n=1 if D else 2 if other() else 3)",
+        f'other(kwargs)\nif not D:\n {FORWARD}\nreturn kwargs.get("n", 1 if D else 2)',
     ],
     "by name, defaults": [f'other(kwargs["project"].lower(), kwargs.get("lang"))\n{FORWARD}'],
     "by place": [

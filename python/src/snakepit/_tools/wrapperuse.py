@@ -172,9 +172,13 @@ class _Reader:
     def read(self, code: CodeType, variables: Mapping[str, _Name]) -> None:
         """Reads a function, and each function inside it that shares one of the variables."""
         at_target: dict[int, list[list[object]]] = {}
-        self._stack = []
+        self._stack, has_left = [], False
         for step in dis.get_instructions(code):
             self._stack = _joined([self._stack, *at_target.get(step.offset, ())])
+            if has_left:  # From Python 3.12 on, each branch may have a copy of the statement's end.
+                for variable in self._waiting():
+                    self._unexplained[variable] += 1
+            has_left = step.opname.startswith(("RETURN_", "RAISE_"))
             if step.opcode in dis.hasjrel:
                 self._has_branched |= "_IF_" in step.opname
                 height = len(self._stack) + dis.stack_effect(step.opcode, step.arg, jump=True)
@@ -201,9 +205,14 @@ class _Reader:
         self._use.reads_args = self._unexplained[_ARGS] > 0 or ignores_kwargs
         return self._use
 
+    def _waiting(self) -> list[_Name]:
+        """Lists the loads of the two variables that are still on the stack."""
+        held = (v.variable if isinstance(v, _Merged) else v for v in self._stack)
+        names = (_Name(v.variable) for v in held if isinstance(v, _Name))
+        return [name for name in names if name in self._loads]
+
     def _end_statement(self) -> None:
-        waiting = [v.variable if isinstance(v, _Merged) else v for v in self._stack]
-        if any(isinstance(v, _Name) and v.variable in ("*", "**") for v in waiting):
+        if self._waiting():
             return  # a use that the reader knows may still follow
         if all(count > self._before_statement[v] for v, count in self._unexplained.items()):
             self._unexplained = dict(self._before_statement)
