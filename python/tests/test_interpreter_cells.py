@@ -82,6 +82,7 @@ def test_last_expression_is_the_value(shared, code, value, data):
     ("code", "kind", "words"),
     [
         ("x = (", "SyntaxError", "x = ("),
+        ("x = [", "SyntaxError", "never closed"),
         ("return 1", "SyntaxError", "outside function"),
         ("input('name? ')", "EOFError", "nobody to ask"),
         ("import sys; sys.exit(3)", "SystemExit", "3"),

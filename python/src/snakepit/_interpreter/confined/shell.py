@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import atexit
 import base64
+import codeop
 import contextlib
 import functools
 import json
@@ -65,6 +66,11 @@ class _ValueHook(DisplayHook):
 
 
 class _Compiler(CachingCompiler):
+    def __init__(self) -> None:
+        super().__init__()
+        # A cell is complete, so its error names the open bracket and is a plain SyntaxError.
+        self.flags &= ~codeop.PyCF_ALLOW_INCOMPLETE_INPUT  # type: ignore[attr-defined]
+
     @override
     def get_code_name(self, raw_code: str, transformed_code: str, number: int) -> str:
         return instance().name_source(transformed_code)
