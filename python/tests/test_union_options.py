@@ -55,6 +55,13 @@ def test_base_class_of_another_option_sends_no_excluded_field():
     assert sent_in_field(list[UserInDB] | Safe, [value]) == [ANN]
 
 
+def test_option_that_a_tag_chooses_takes_another_options_subclass():
+    users = Annotated[list[UserOut], pydantic.Tag("users")]
+    scores = Annotated[list[Scored], pydantic.Tag("scores")]
+    hint = Annotated[users | scores, pydantic.Discriminator(lambda _: "users")]
+    assert sent_in_field(hint, [ScoredInDB(**ROW)]) == [ANN]
+
+
 @pytest.mark.parametrize(
     ("convert", "text", "want"),
     [(ipaddress.ip_address, "192.0.2.1", "192.0.2.1"), (SecretStr, "secret", "**********")],

@@ -217,9 +217,11 @@ class _Rewriter:
 
     def _union(self, schema: Core) -> Core:
         classes = list(self._classes_in(schema, set()))
-        with self._among([*self._rivals, *classes]):
-            made = with_children(schema, self._as_given)
         is_tagged = schema["type"] == "tagged-union"
+        # The option that a tag chooses leaves no instance to another one.
+        rivals = [kind for kind in classes if kind is None or not is_tagged]
+        with self._among([*self._rivals, *rivals]):
+            made = with_children(schema, self._as_given)
         has_secret = any(map(_is_secrets_own, inside(schema)))
         if not (classes or has_secret) or (is_tagged and None not in classes):
             return made  # rewrite has made an instance of one of the classes
