@@ -139,8 +139,6 @@ class Plugin:
         except BaseException:
             self.sockets.remove()
             raise
-        for name in (*_HOST_VARIABLES, _GUARDED):
-            os.environ.pop(name, None)
         return running
 
 
@@ -227,6 +225,8 @@ class RunningPlugin:
             os.register_at_fork(after_in_child=self._release_in_child)
         field = self._identity.field() if self._identity else ""
         line = handshake_line(self.version, self._address.network, self._address.address, field)
+        for name in (*_HOST_VARIABLES, _GUARDED):  # now, since a call may follow the line at once
+            os.environ.pop(name, None)
         try:
             _stdout.announce(line)
         except OSError as error:
