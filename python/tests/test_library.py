@@ -193,6 +193,7 @@ def test_objects_of_real_libraries_are_used_by_reference():
 
 
 @pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:'return' in a 'finally':SyntaxWarning")  # in sympy, from 3.14
 def test_functions_of_real_libraries_are_tools():
     with library("numpy.linalg") as linalg, library("sympy") as sympy:
         assert linalg.call("matrix_rank", A=[[1, 2], [2, 4]]) == 1
