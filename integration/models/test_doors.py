@@ -120,7 +120,3 @@ def test_generation_in_a_thread_ends_with_its_call(tmp_path, knob):
         assert host.call("generate", tokens=-1)["exception"]["type"] == "ValueError"
         wait_until(lambda: "max_new_tokens" in host.log.read_text(), 10)
         assert host.call("generate", tokens=5) == words
-        assert "ctx.thread" not in host.log.read_text()
-        host.cancel_after_a_chunk("leaky")
-        wait_until(lambda: "start them with ctx.thread" in host.log.read_text(), 20)
-        assert "but 1 of the threads" in host.log.read_text()

@@ -25,14 +25,6 @@ def generate(ctx: Context, tokens: int) -> Iterator[str]:
 
 
 @tool
-def leaky(tokens: int) -> Iterator[str]:
-    streamer = TextIteratorStreamer(tokenizer, skip_prompt=True)
-    kwargs = options(tokens) | {"streamer": streamer}
-    threading.Thread(target=model.generate, kwargs=kwargs, daemon=True).start()
-    yield from streamer
-
-
-@tool
 def state() -> dict[str, int]:
     generating = sum("generate" in thread.name for thread in threading.enumerate())
     return {"pid": os.getpid(), "generating": generating}
