@@ -7,7 +7,7 @@ from typing import Annotated, Any, Literal
 import pydantic
 import pytest
 from pydantic import AfterValidator, BaseModel, Field, Secret, SecretStr, create_model
-from typing_extensions import TypedDict
+from typing_extensions import TypeAliasType, TypedDict
 
 from snakepit import errors
 from test_results import ANN, ROW, UserInDB, UserOut, result
@@ -136,6 +136,30 @@ def test_plain_map_sends_no_key_that_a_typed_dict_hides(wrap):
 def test_plain_value_in_the_place_of_a_secret_is_refused(hint, value):
     with pytest.raises(errors.InvalidResultError, match=r"place of a secret|fits no option"):
         sent_in_field(hint, value, assigned=True)
+
+
+def test_secret_behind_a_tag_or_a_reference_is_masked_or_refused():
+    class Login(BaseModel):
+        kind: Literal["login"] = "login"
+        key: Secret[str]
+
+    class Guest(BaseModel):
+        kind: Literal["guest"] = "guest"
+
+    tagged = Annotated[Login | Guest, Field(discriminator="kind")]
+    key = TypeAliasType("key", SecretStr)
+    masked = {"kind": "login", "key": "**********"}
+    assert sent_in_field(tagged, Login(key="secret")) == masked
+    assert sent_in_field(tagged, masked | {"key": "secret"}, assigned=True) == masked
+    plain = Login.model_construct(key="secret")
+    # pydantic refers to what it meets twice.
+    for hint, value in [
+        (tagged, plain),
+        (tuple[tagged, Login | None], (plain, None)),
+        (tuple[key | int, key | None], ("secret", None)),
+    ]:
+        with pytest.raises(errors.InvalidResultError, match="fits no option"):
+            sent_in_field(hint, value, assigned=True)
 
 
 def test_other_options_beside_a_secret_keep_their_values():

@@ -167,6 +167,13 @@ class _Rewriter:
     def _has_classes(self, schema: Core) -> bool:
         return bool(list(self._classes_in(schema, set())))
 
+    def _has_secret(self, schema: Core, seen: set[str]) -> bool:
+        parts = list(inside(schema))
+        refs = {part["schema_ref"] for part in parts if part["type"] == "definition-ref"} - seen
+        seen |= refs
+        below = (self._has_secret(self._definitions[ref], seen) for ref in refs)
+        return any(map(_is_secrets_own, parts)) or any(below)
+
     def _as_given(self, schema: Core) -> Core:
         """Rewrites a schema for a value that goes to it as it is."""
         schema = self._list_for_sequence(_without_file_serializer(schema))
@@ -222,8 +229,8 @@ class _Rewriter:
         rivals = [kind for kind in classes if kind is None or not is_tagged]
         with self._among([*self._rivals, *rivals]):
             made = with_children(schema, self._as_given)
-        has_secret = any(map(_is_secrets_own, inside(schema)))
-        if not (classes or has_secret) or (is_tagged and None not in classes):
+        has_secret = self._has_secret(schema, set())
+        if not rivals and not has_secret:
             return made  # rewrite has made an instance of one of the classes
         choices = schema["choices"] if is_tagged else dict(enumerate(children(schema)))
         options = {key: self._alone(choice) for key, choice in choices.items()}
