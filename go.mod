@@ -53,7 +53,7 @@ require (
 )
 
 require (
-	github.com/jackc/pgx/v5 v5.11.0
+	github.com/jackc/pgx/v5 v5.14.1
 	github.com/netresearch/go-cron v0.19.0
 	github.com/segmentio/encoding v0.5.4
 	modernc.org/sqlite v1.64.0
