@@ -130,7 +130,7 @@ func TestJobsOfTheLastReleaseOnSQLiteOutliveItsUpgrade(t *testing.T) {
 	n.install(programOf(t, release.Newest()))
 	n.begin()
 	n.await()
-	load := s.newErrands() // That release has neither declared schedules nor needs.
+	load := s.newErrands()
 	s.judgeJobs(t, load, s.strikeAll(t, load, []jobFault{{name: "an upgrade", strike: func(jobRound) {
 		n.install(binary)
 		n.tool("upgrade")

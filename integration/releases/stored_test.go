@@ -39,10 +39,19 @@ func storesOf(r release.Release) map[string]func(t *testing.T, old, today versio
 		}
 	}
 	if hasPacks(r) {
-		all["journal"], all["bucket"], all["pack"] = journalOpens, bucketOpens, packOpens
+		all["bucket"], all["pack"] = bucketOpens, packOpens
 	}
 	if hasJobs(r) {
-		all["sqlite"], all["postgres"], all["edition1"] = jobsInSQLiteOpen, jobsInPostgreSQLOpen, cellsOfEdition1().opens
+		all["sqlite"], all["postgres"] = jobsInSQLiteOpen, jobsInPostgreSQLOpen
+	}
+	switch {
+	case hasPatches(r):
+		all["patches"], all["tail"] = patchesOpen, tailOpens
+		all["records-sqlite"], all["records-postgres"] = recordsInSQLiteOpen, recordsInPostgreSQLOpen
+	case hasJobs(r):
+		all["journal"], all["edition1"] = journalOpens, cellsOfEdition1().opens
+	case hasPacks(r):
+		all["journal"] = journalOpens
 	}
 	return all
 }

@@ -22,6 +22,10 @@ func hasPacks(r release.Release) bool { return slices.Index(release.All(), r) >=
 // hasJobs reports whether a release has stored jobs.
 func hasJobs(r release.Release) bool { return slices.Index(release.All(), r) >= 4 }
 
+// hasPatches reports whether a release keeps small checkpoints as patches in its registry. With them came the tail of the
+// registry's log and the records and needs of jobs, and edition 1 went.
+func hasPatches(r release.Release) bool { return slices.Index(release.All(), r) >= 5 }
+
 // keptSession is what a release keeps of one session.
 type keptSession struct {
 	serve []string   // the host's further flags
@@ -63,7 +67,7 @@ func keptSessions() map[string]keptSession {
 	}
 }
 
-// cellsOfEdition1 has what a checkpoint names only if its cells ran under edition 1, which is a release's default.
+// cellsOfEdition1 has what a checkpoint names only if its cells ran under edition 1, which is the default of version 1.1.
 func cellsOfEdition1() keptSession {
 	const cell = `code=from IPython.display import JSON, Pretty
 import random

@@ -20,8 +20,8 @@ import (
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
-// TestClusterIsUpgradedNodeByNodeAndGetsTodaysDefaultsAtItsReload sets no knob about sessions or results.
-func TestClusterIsUpgradedNodeByNodeAndGetsTodaysDefaultsAtItsReload(t *testing.T) {
+// TestClusterIsUpgradedNodeByNodeAndKeepsItsWorkersAndSessions sets no knob about sessions or results.
+func TestClusterIsUpgradedNodeByNodeAndKeepsItsWorkersAndSessions(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	old, today := versions(t, release.Newest())
@@ -42,16 +42,14 @@ func TestClusterIsUpgradedNodeByNodeAndGetsTodaysDefaultsAtItsReload(t *testing.
 	if diff := cmp.Diff(workers, workersOf(t, today, names)); diff != "" {
 		t.Errorf("the upgrade has replaced workers (-before +after):\n%s", diff)
 	}
-	today.must(t, "n1", "call", "price")
+	wantResultsChecked(t, today, "before the reload")
 	for _, name := range names {
 		today.must(t, name, "reload")
 	}
 	load.awaitRounds(t, 5)
 	counts := load.stop()
 
-	if _, err := today.try(t, "n1", "call", "price"); err == nil || !strings.Contains(err.Error(), "invalid_result") {
-		t.Errorf("after the reload, a result that doesn't fit its hint gives %v", err)
-	}
+	wantResultsChecked(t, today, "after the reload")
 	for session, count := range counts {
 		if _, err := today.try(t, "n1", "call", "crash", "--session", session); err == nil {
 			t.Fatal("the tool crash has returned")
@@ -62,6 +60,13 @@ func TestClusterIsUpgradedNodeByNodeAndGetsTodaysDefaultsAtItsReload(t *testing.
 	}
 	for _, name := range names {
 		today.must(t, name, "stop")
+	}
+}
+
+func wantResultsChecked(t *testing.T, v version, when string) {
+	t.Helper()
+	if _, err := v.try(t, "n1", "call", "price"); err == nil || !strings.Contains(err.Error(), "invalid_result") {
+		t.Errorf("%s, a result that doesn't fit its hint gives %v", when, err)
 	}
 }
 

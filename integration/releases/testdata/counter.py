@@ -1,4 +1,4 @@
-"""Counts calls in a session's memory. It states no edition, as a release's adapter needn't."""
+"""Counts calls in a session's memory."""
 
 import os
 
