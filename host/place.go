@@ -137,7 +137,7 @@ func (c *Call) invocation(g *pool.Grant, turn *sessions.Turn, atHome bool) drive
 	inv := driver.Invocation{
 		ID: c.id, Tool: r.Tool, Payload: r.Payload, Session: r.Session, Deadline: c.ctx.deadline, Stream: r.Stream, Input: r.Input,
 		Metadata: r.Metadata, Tables: r.Tables, Declared: r.Declared, MorePayload: r.MorePayload, Revocable: g.Revocable(), InPlace: r.InPlace,
-		Identity: r.Identity,
+		Identity: r.Identity, Form: r.Form,
 	}
 	if r.Tool == cells.Tool {
 		inv.Metadata = c.cellMetadata(g.Pool().Config(), r)

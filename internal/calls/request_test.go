@@ -55,7 +55,7 @@ func TestEachFieldOfARequestCrossesTheWire(t *testing.T) {
 	t.Parallel()
 	// Stream and Input travel beside the invocation, and no client may set Identity or those of jobs.
 	// The others are about the memory of one process.
-	notInTheInvocation := []string{"Stream", "Input", "Awaited", "InPlace", "MorePayload", "Identity", "Job"}
+	notInTheInvocation := []string{"Stream", "Input", "Awaited", "InPlace", "MorePayload", "Form", "Identity", "Job"}
 	for name, r := range withEachField[driver.Request](t) {
 		back := calls.FromWire(calls.ToWire(r), r.Payload)
 		if crosses := reflect.DeepEqual(back, r); crosses == slices.Contains(notInTheInvocation, name) {

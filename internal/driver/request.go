@@ -32,6 +32,8 @@ type Request struct {
 	Tables bool
 	// Declared says that the result is to be what the tool's output schema says, with no other fields.
 	Declared bool
+	// Form is a wish that doesn't travel to other nodes. The caller also takes plain values.
+	Form Form
 	// RequiresInput says that a call without Input is refused if its tool takes chunks. Otherwise
 	// such a tool reads an empty stream.
 	RequiresInput bool
@@ -86,6 +88,13 @@ func (r Request) Joined() Request {
 	}
 	return r
 }
+
+// Form says what a worker may answer in the place of a plain value. The package forms reads those answers.
+type Form int32
+
+// FormJSON says that the caller reads only JSON, so the worker may write that itself. It has no effect on a call
+// with an idempotency key, whose result other callers read too.
+const FormJSON Form = 1
 
 // Priority is a call's class. Waiting calls of a higher class go first, but those of a
 // lower class aren't starved.

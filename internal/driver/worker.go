@@ -211,6 +211,7 @@ type Invocation struct {
 	Input       bool      // the caller sends chunks
 	Tables      bool      // the caller reads data frames as tables, not as maps
 	Declared    bool      // as in Request
+	Form        Form      // as in Request; a worker may ignore it
 	MorePayload [][]byte  // further parts of Payload, which the worker has read when Start returns
 	InPlace     bool      // as in Request
 	Revocable   bool      // a [Revoker] may end the call with ErrRevoked

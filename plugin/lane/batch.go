@@ -58,7 +58,7 @@ func (b *batch) openCall(id uint64, r *Request, timeout uint64, payload []byte, 
 		s.open.Tool, s.open.Session, s.open.Id, s.open.Metadata = r.Tool, r.Session, r.ID, r.Metadata
 		s.open.Epoch, s.open.Away, s.open.Tables, s.open.Declared = r.Epoch, r.Away, r.Tables, r.Declared
 		s.open.Stream, s.open.Input, s.open.Parent, s.open.TimeoutUs = r.Stream, r.Input, r.Parent, timeout
-		s.open.Identity, s.open.State = r.Identity, r.State
+		s.open.Identity, s.open.State, s.open.Form = r.Identity, r.State, r.Form
 	}
 	s.frame.Kind, s.frame.More = &s.call, more
 	b.bytes += len(payload)
@@ -93,7 +93,7 @@ func (b *batch) reset() {
 			s.open.Tool, s.open.Session, s.open.Id, s.open.Metadata = "", "", "", nil
 			s.open.Epoch, s.open.Away, s.open.Tables, s.open.Declared = 0, false, false, false
 			s.open.Stream, s.open.Input, s.open.Parent, s.open.TimeoutUs = false, false, 0, 0
-			s.open.Payload, s.open.Identity, s.open.State = nil, "", nil
+			s.open.Payload, s.open.Identity, s.open.State, s.open.Form = nil, "", nil, 0
 		}
 		s.chunk.Payload = nil
 		s.last.Payload, s.last.Error = nil, nil

@@ -54,6 +54,9 @@ func (l *Lane) Open(ctx context.Context, req Request) (*Call, error) {
 	if l.dropsIdentity {
 		req.Identity = ""
 	}
+	if l.dropsForm {
+		req.Form = 0
+	}
 	if !l.takesState {
 		req.State = nil
 	}

@@ -18,6 +18,8 @@ const (
 	featureIdentity = "identity"
 	// featureState says that it reads the field state too.
 	featureState = "state"
+	// featureForm says that it reads the field form too.
+	featureForm = "form"
 	// featureChunks says that the host reads compact chunks.
 	featureChunks = "chunks"
 	chunkMark     = 1 << 62 // is added to the number of a call that gives a chunk
@@ -98,7 +100,7 @@ func appendCall(out []byte, c *snakepitv1.Call) []byte {
 	out = appendUint(out, c.GetTimeoutUs())
 	out = appendText(out, c.GetId())
 	out = append(out, boolCode(c.GetTables()), boolCode(c.GetRevocable()))
-	hasAll := c.GetIdentity() != "" || len(c.GetState()) > 0
+	hasAll := c.GetIdentity() != "" || len(c.GetState()) > 0 || c.GetForm() != 0
 	hasLast := c.GetKeep() != 0 || c.GetDeclared() || hasAll
 	if c.GetSession() == "" && c.GetEpoch() == 0 && !c.GetAway() && len(c.GetMetadata()) == 0 && c.GetLoan() == nil && !hasLast {
 		return out
@@ -128,22 +130,26 @@ func appendCall(out []byte, c *snakepitv1.Call) []byte {
 	return out
 }
 
-// appendAllFields adds the fields from keep to identity, and a state if there is one. The array at start gets a longer head, since the
-// short one can't count that far.
+// appendAllFields adds the fields from keep to identity, and state and form up to the last that is set. The array at start gets
+// a longer head, since the short one can't count that far.
 func appendAllFields(out []byte, start int, c *snakepitv1.Call) []byte {
-	fields := byte(16)
-	if len(c.GetState()) > 0 {
-		fields++
-	}
+	const fields = 16
 	out = slices.Replace(out, start, start+1, msgArray16, 0, fields)
+	count := start + 2
 	out = append(out, byte(c.GetKeep()), boolCode(c.GetDeclared())) //nolint:gosec // 0 to 2
 	out = appendUint(out, c.GetDigest())
 	out = appendUint(out, c.GetRun())
 	out = appendText(out, c.GetIdentity())
-	if len(c.GetState()) > 0 {
+	if len(c.GetState()) > 0 || c.GetForm() != 0 {
+		out[count]++
 		out = appendLength(out, msgBin32, len(c.GetState()))
+		out = append(out, c.GetState()...)
 	}
-	return append(out, c.GetState()...)
+	if c.GetForm() != 0 {
+		out[count]++
+		out = append(out, byte(c.GetForm())) //nolint:gosec // 0 to 2
+	}
+	return out
 }
 
 // appendLastFields adds keep, and the later fields that are set, to the array at start.

@@ -150,7 +150,7 @@ func TestStateGoesOnlyToAWorkerThatCanReadIt(t *testing.T) {
 	}
 }
 
-func TestStateIsTheLastFieldOfACompactCall(t *testing.T) {
+func TestStateFollowsTheIdentityInACompactCall(t *testing.T) {
 	const (
 		upToRevocable = "dc0011" + "db0000000174" + "c600000000" + "cf0000000000000000" + "db00000000" + "c2c2"
 		upToLoan      = "db0000000173" + "cf0000000000000003" + "c2" + "df00000000" + "c0"
@@ -158,6 +158,35 @@ func TestStateIsTheLastFieldOfACompactCall(t *testing.T) {
 		want          = upToRevocable + upToLoan + upToIdentity + "c60000000180"
 	)
 	got := appendCall(nil, &snakepitv1.Call{Tool: "t", Session: "s", Epoch: 3, State: []byte{0x80}})
+	if hex.EncodeToString(got) != want {
+		t.Errorf("%x, want %s", got, want)
+	}
+}
+
+func TestFormGoesOnlyToAWorkerThatCanReadIt(t *testing.T) {
+	for feature, want := range map[string]snakepitv1.Form{featureState: 0, featureForm: snakepitv1.Form_FORM_JSON} {
+		theirs := Limits{}.own().hello()
+		theirs.Features = []string{featureCompact, feature}
+		l, err := agree(nil, Config{}, true, theirs)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := openCall(t, l, Request{Tool: "t", Form: snakepitv1.Form_FORM_JSON}).record.req.Form; got != want {
+			t.Errorf("with the feature %s the form is %v, want %v", feature, got, want)
+		}
+		l.fail(errNobody)
+	}
+}
+
+// python/tests/test_forms.py has the same call.
+func TestFormFollowsTheStateInACompactCall(t *testing.T) {
+	const (
+		upToRevocable = "dc0012" + "db0000000174" + "c600000000" + "cf0000000000000000" + "db00000000" + "c2c2"
+		upToLoan      = "db00000000" + "cf0000000000000000" + "c2" + "df00000000" + "c0"
+		upToIdentity  = "00c2" + "cf0000000000000000" + "cf0000000000000000" + "db00000000"
+		want          = upToRevocable + upToLoan + upToIdentity + "c600000000" + "01"
+	)
+	got := appendCall(nil, &snakepitv1.Call{Tool: "t", Form: snakepitv1.Form_FORM_JSON})
 	if hex.EncodeToString(got) != want {
 		t.Errorf("%x, want %s", got, want)
 	}

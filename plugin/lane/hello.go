@@ -43,7 +43,7 @@ func greet(carrier Carrier, cfg Config, dialled bool, shared *sharing) (*Lane, e
 	hello.Agent = cut(cfg.Agent, maxName)
 	compact, hasCompact := carrier.(compacter)
 	if dialled && hasCompact {
-		hello.Features = append(hello.Features, featureCompact, featureDeclared, featureIdentity, featureState, featureChunks)
+		hello.Features = append(hello.Features, featureCompact, featureDeclared, featureIdentity, featureState, featureForm, featureChunks)
 	}
 	if dialled {
 		hello.Token = cfg.Token
@@ -88,6 +88,7 @@ func agree(carrier Carrier, cfg Config, dialled bool, theirs *snakepitv1.Hello) 
 	l.agent = cut(theirs.GetAgent(), maxName)
 	l.dropsDeclared = slices.Contains(theirs.GetFeatures(), featureCompact) && !slices.Contains(theirs.GetFeatures(), featureDeclared)
 	l.dropsIdentity = slices.Contains(theirs.GetFeatures(), featureCompact) && !slices.Contains(theirs.GetFeatures(), featureIdentity)
+	l.dropsForm = slices.Contains(theirs.GetFeatures(), featureCompact) && !slices.Contains(theirs.GetFeatures(), featureForm)
 	l.takesState = slices.Contains(theirs.GetFeatures(), featureState)
 	return l, nil
 }

@@ -26,7 +26,8 @@ func RequestOf(inv driver.Invocation, now time.Time) Request {
 		Early: early(inv.Deadline.Sub(now)),
 		ID:    inv.ID, Tool: inv.Tool, Session: string(inv.Session), Epoch: inv.Epoch, Away: inv.Away, Payload: inv.Payload, MorePayload: inv.MorePayload,
 		Deadline: inv.Deadline, Stream: inv.Stream, Input: inv.Input, Metadata: inv.Metadata, Tables: inv.Tables, Revocable: inv.Revocable, InPlace: inv.InPlace,
-		Declared: inv.Declared, Identity: inv.Identity, State: inv.State, Keep: snakepitv1.Keep(inv.Keep), Digest: inv.Digest, Run: inv.Run, Resume: inv.Resume, Began: now,
+		Declared: inv.Declared, Form: snakepitv1.Form(inv.Form),
+		Identity: inv.Identity, State: inv.State, Keep: snakepitv1.Keep(inv.Keep), Digest: inv.Digest, Run: inv.Run, Resume: inv.Resume, Began: now,
 	}
 }
 

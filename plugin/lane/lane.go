@@ -58,6 +58,7 @@ type Lane struct {
 	agent         string
 	dropsDeclared bool          // the other side reads compact calls, but not their field declared
 	dropsIdentity bool          // likewise for their field identity
+	dropsForm     bool          // likewise for their field form
 	takesState    bool          // the peer has a use for Request.State
 	wake          chan struct{} // capacity 1: the writer has something to do
 	done          chan struct{}

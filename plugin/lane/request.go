@@ -24,6 +24,7 @@ type Request struct {
 	Input       bool              // the caller sends chunks
 	Tables      bool              // the caller reads data frames as tables (proto/VALUES.md), not as maps
 	Declared    bool              // the result is to be what the tool's output schema says
+	Form        snakepitv1.Form   // what the callee may answer in the place of a plain value
 	Metadata    map[string]string // at most 16 entries and 4 KiB
 	Early       time.Duration     // how long before Deadline the other side is to stop the call, so that its error arrives in time
 	Over        func()            // called once when the call is over for the other side too; may be nil. It runs under the lane's lock, so it must be brief

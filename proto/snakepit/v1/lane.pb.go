@@ -24,6 +24,55 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// Form lets a callee answer a result or a chunk as an extension of proto/VALUES.md that no caller sees.
+type Form int32
+
+const (
+	// Every answer is a plain value.
+	Form_FORM_UNSPECIFIED Form = 0
+	// The caller reads only JSON, so an answer may be the extension "json".
+	Form_FORM_JSON Form = 1
+)
+
+// Enum value maps for Form.
+var (
+	Form_name = map[int32]string{
+		0: "FORM_UNSPECIFIED",
+		1: "FORM_JSON",
+	}
+	Form_value = map[string]int32{
+		"FORM_UNSPECIFIED": 0,
+		"FORM_JSON":        1,
+	}
+)
+
+func (x Form) Enum() *Form {
+	p := new(Form)
+	*p = x
+	return p
+}
+
+func (x Form) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Form) Descriptor() protoreflect.EnumDescriptor {
+	return file_snakepit_v1_lane_proto_enumTypes[0].Descriptor()
+}
+
+func (Form) Type() protoreflect.EnumType {
+	return &file_snakepit_v1_lane_proto_enumTypes[0]
+}
+
+func (x Form) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Form.Descriptor instead.
+func (Form) EnumDescriptor() ([]byte, []int) {
+	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{0}
+}
+
 // Keep says why a call outlives its lane.
 type Keep int32
 
@@ -61,11 +110,11 @@ func (x Keep) String() string {
 }
 
 func (Keep) Descriptor() protoreflect.EnumDescriptor {
-	return file_snakepit_v1_lane_proto_enumTypes[0].Descriptor()
+	return file_snakepit_v1_lane_proto_enumTypes[1].Descriptor()
 }
 
 func (Keep) Type() protoreflect.EnumType {
-	return &file_snakepit_v1_lane_proto_enumTypes[0]
+	return &file_snakepit_v1_lane_proto_enumTypes[1]
 }
 
 func (x Keep) Number() protoreflect.EnumNumber {
@@ -74,7 +123,7 @@ func (x Keep) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Keep.Descriptor instead.
 func (Keep) EnumDescriptor() ([]byte, []int) {
-	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{0}
+	return file_snakepit_v1_lane_proto_rawDescGZIP(), []int{1}
 }
 
 // Frame is the unit of the lane: the one bidirectional channel between a host
@@ -562,7 +611,9 @@ type Call struct {
 	// Who has made the call, as the JSON object that LANE.md describes; empty: the host's own program or user.
 	Identity string `protobuf:"bytes,20,opt,name=identity,proto3" json:"identity,omitempty"`
 	// The result of snakepit.state.get as of this frame, of at most 8 KiB; empty: the callee has to ask.
-	State         []byte `protobuf:"bytes,21,opt,name=state,proto3" json:"state,omitempty"`
+	State []byte `protobuf:"bytes,21,opt,name=state,proto3" json:"state,omitempty"`
+	// What the callee may answer in the place of a plain value.
+	Form          Form `protobuf:"varint,22,opt,name=form,proto3,enum=snakepit.v1.Form" json:"form,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -742,6 +793,13 @@ func (x *Call) GetState() []byte {
 		return x.State
 	}
 	return nil
+}
+
+func (x *Call) GetForm() Form {
+	if x != nil {
+		return x.Form
+	}
+	return Form_FORM_UNSPECIFIED
 }
 
 // Loan is the place of a message in its sender's arena.
@@ -1411,7 +1469,7 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\x05token\x18\t \x01(\fR\x05token\x12\x14\n" +
 	"\x05agent\x18\n" +
 	" \x01(\tR\x05agent\x12%\n" +
-	"\x0eloan_threshold\x18\v \x01(\x04R\rloanThreshold\"\xfb\x04\n" +
+	"\x0eloan_threshold\x18\v \x01(\x04R\rloanThreshold\"\xa2\x05\n" +
 	"\x04Call\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12\x18\n" +
@@ -1435,7 +1493,8 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\x06digest\x18\x12 \x01(\x06R\x06digest\x12\x10\n" +
 	"\x03run\x18\x13 \x01(\x06R\x03run\x12\x1a\n" +
 	"\bidentity\x18\x14 \x01(\tR\bidentity\x12\x14\n" +
-	"\x05state\x18\x15 \x01(\fR\x05state\x1a;\n" +
+	"\x05state\x18\x15 \x01(\fR\x05state\x12%\n" +
+	"\x04form\x18\x16 \x01(\x0e2\x11.snakepit.v1.FormR\x04form\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"6\n" +
@@ -1473,7 +1532,10 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\x05total\x18\x02 \x01(\x01R\x05total\x12\x18\n" +
 	"\amessage\x18\x03 \x01(\tR\amessage\" \n" +
 	"\bLogLevel\x12\x14\n" +
-	"\x05level\x18\x01 \x01(\tR\x05level*@\n" +
+	"\x05level\x18\x01 \x01(\tR\x05level*+\n" +
+	"\x04Form\x12\x14\n" +
+	"\x10FORM_UNSPECIFIED\x10\x00\x12\r\n" +
+	"\tFORM_JSON\x10\x01*@\n" +
 	"\x04Keep\x12\x14\n" +
 	"\x10KEEP_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eKEEP_RESUMABLE\x10\x01\x12\x0e\n" +
@@ -1492,52 +1554,54 @@ func file_snakepit_v1_lane_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_lane_proto_rawDescData
 }
 
-var file_snakepit_v1_lane_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_snakepit_v1_lane_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_snakepit_v1_lane_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_snakepit_v1_lane_proto_goTypes = []any{
-	(Keep)(0),          // 0: snakepit.v1.Keep
-	(*Frame)(nil),      // 1: snakepit.v1.Frame
-	(*Hello)(nil),      // 2: snakepit.v1.Hello
-	(*Call)(nil),       // 3: snakepit.v1.Call
-	(*Loan)(nil),       // 4: snakepit.v1.Loan
-	(*LoanReturn)(nil), // 5: snakepit.v1.LoanReturn
-	(*Data)(nil),       // 6: snakepit.v1.Data
-	(*HalfClose)(nil),  // 7: snakepit.v1.HalfClose
-	(*End)(nil),        // 8: snakepit.v1.End
-	(*Cancel)(nil),     // 9: snakepit.v1.Cancel
-	(*Credit)(nil),     // 10: snakepit.v1.Credit
-	(*Ping)(nil),       // 11: snakepit.v1.Ping
-	(*Pong)(nil),       // 12: snakepit.v1.Pong
-	(*Drain)(nil),      // 13: snakepit.v1.Drain
-	(*Progress)(nil),   // 14: snakepit.v1.Progress
-	(*LogLevel)(nil),   // 15: snakepit.v1.LogLevel
-	nil,                // 16: snakepit.v1.Call.MetadataEntry
-	(*Error)(nil),      // 17: snakepit.v1.Error
+	(Form)(0),          // 0: snakepit.v1.Form
+	(Keep)(0),          // 1: snakepit.v1.Keep
+	(*Frame)(nil),      // 2: snakepit.v1.Frame
+	(*Hello)(nil),      // 3: snakepit.v1.Hello
+	(*Call)(nil),       // 4: snakepit.v1.Call
+	(*Loan)(nil),       // 5: snakepit.v1.Loan
+	(*LoanReturn)(nil), // 6: snakepit.v1.LoanReturn
+	(*Data)(nil),       // 7: snakepit.v1.Data
+	(*HalfClose)(nil),  // 8: snakepit.v1.HalfClose
+	(*End)(nil),        // 9: snakepit.v1.End
+	(*Cancel)(nil),     // 10: snakepit.v1.Cancel
+	(*Credit)(nil),     // 11: snakepit.v1.Credit
+	(*Ping)(nil),       // 12: snakepit.v1.Ping
+	(*Pong)(nil),       // 13: snakepit.v1.Pong
+	(*Drain)(nil),      // 14: snakepit.v1.Drain
+	(*Progress)(nil),   // 15: snakepit.v1.Progress
+	(*LogLevel)(nil),   // 16: snakepit.v1.LogLevel
+	nil,                // 17: snakepit.v1.Call.MetadataEntry
+	(*Error)(nil),      // 18: snakepit.v1.Error
 }
 var file_snakepit_v1_lane_proto_depIdxs = []int32{
-	2,  // 0: snakepit.v1.Frame.hello:type_name -> snakepit.v1.Hello
-	3,  // 1: snakepit.v1.Frame.call:type_name -> snakepit.v1.Call
-	6,  // 2: snakepit.v1.Frame.data:type_name -> snakepit.v1.Data
-	7,  // 3: snakepit.v1.Frame.half_close:type_name -> snakepit.v1.HalfClose
-	8,  // 4: snakepit.v1.Frame.end:type_name -> snakepit.v1.End
-	9,  // 5: snakepit.v1.Frame.cancel:type_name -> snakepit.v1.Cancel
-	10, // 6: snakepit.v1.Frame.credit:type_name -> snakepit.v1.Credit
-	11, // 7: snakepit.v1.Frame.ping:type_name -> snakepit.v1.Ping
-	12, // 8: snakepit.v1.Frame.pong:type_name -> snakepit.v1.Pong
-	13, // 9: snakepit.v1.Frame.drain:type_name -> snakepit.v1.Drain
-	14, // 10: snakepit.v1.Frame.progress:type_name -> snakepit.v1.Progress
-	15, // 11: snakepit.v1.Frame.log_level:type_name -> snakepit.v1.LogLevel
-	5,  // 12: snakepit.v1.Frame.loan_return:type_name -> snakepit.v1.LoanReturn
-	16, // 13: snakepit.v1.Call.metadata:type_name -> snakepit.v1.Call.MetadataEntry
-	4,  // 14: snakepit.v1.Call.loan:type_name -> snakepit.v1.Loan
-	0,  // 15: snakepit.v1.Call.keep:type_name -> snakepit.v1.Keep
-	17, // 16: snakepit.v1.End.error:type_name -> snakepit.v1.Error
-	4,  // 17: snakepit.v1.End.loan:type_name -> snakepit.v1.Loan
-	18, // [18:18] is the sub-list for method output_type
-	18, // [18:18] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	3,  // 0: snakepit.v1.Frame.hello:type_name -> snakepit.v1.Hello
+	4,  // 1: snakepit.v1.Frame.call:type_name -> snakepit.v1.Call
+	7,  // 2: snakepit.v1.Frame.data:type_name -> snakepit.v1.Data
+	8,  // 3: snakepit.v1.Frame.half_close:type_name -> snakepit.v1.HalfClose
+	9,  // 4: snakepit.v1.Frame.end:type_name -> snakepit.v1.End
+	10, // 5: snakepit.v1.Frame.cancel:type_name -> snakepit.v1.Cancel
+	11, // 6: snakepit.v1.Frame.credit:type_name -> snakepit.v1.Credit
+	12, // 7: snakepit.v1.Frame.ping:type_name -> snakepit.v1.Ping
+	13, // 8: snakepit.v1.Frame.pong:type_name -> snakepit.v1.Pong
+	14, // 9: snakepit.v1.Frame.drain:type_name -> snakepit.v1.Drain
+	15, // 10: snakepit.v1.Frame.progress:type_name -> snakepit.v1.Progress
+	16, // 11: snakepit.v1.Frame.log_level:type_name -> snakepit.v1.LogLevel
+	6,  // 12: snakepit.v1.Frame.loan_return:type_name -> snakepit.v1.LoanReturn
+	17, // 13: snakepit.v1.Call.metadata:type_name -> snakepit.v1.Call.MetadataEntry
+	5,  // 14: snakepit.v1.Call.loan:type_name -> snakepit.v1.Loan
+	1,  // 15: snakepit.v1.Call.keep:type_name -> snakepit.v1.Keep
+	0,  // 16: snakepit.v1.Call.form:type_name -> snakepit.v1.Form
+	18, // 17: snakepit.v1.End.error:type_name -> snakepit.v1.Error
+	5,  // 18: snakepit.v1.End.loan:type_name -> snakepit.v1.Loan
+	19, // [19:19] is the sub-list for method output_type
+	19, // [19:19] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_lane_proto_init() }
@@ -1566,7 +1630,7 @@ func file_snakepit_v1_lane_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_lane_proto_rawDesc), len(file_snakepit_v1_lane_proto_rawDesc)),
-			NumEnums:      1,
+			NumEnums:      2,
 			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   0,

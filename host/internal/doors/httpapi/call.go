@@ -57,6 +57,9 @@ func (c *toolCall) run(ctx context.Context) error {
 	if c.Named && c.r.Header.Get(headerGoOn) == "true" {
 		ctx = callerloss.With(ctx, func() bool { return true })
 	}
+	if c.readsOnlyJSON() {
+		c.Form = driver.FormJSON
+	}
 	ctx, cancel := c.bound(ctx)
 	defer cancel()
 	run := c.Run
@@ -70,6 +73,12 @@ func (c *toolCall) run(ctx context.Context) error {
 	}
 	c.Awaited = true
 	return run(ctx, c.Request, func(m driver.Message) error { return writeResult(c.w, m, c.wanted) })
+}
+
+// readsOnlyJSON reports whether this request alone reads the result, and wants no pictures. Bytes and files
+// may still be the answer, but a worker never writes those as JSON.
+func (c *toolCall) readsOnlyJSON() bool {
+	return !c.Named && !wantsPictures(c.r.Header, c.wanted)
 }
 
 func (c *toolCall) close() {

@@ -77,6 +77,7 @@ func (h *fakeHost) tools() []drivertest.Tool {
 			return values.Encode(c.Worker.Spec.Pool)
 		}},
 		drivertest.Tool{Tool: driver.Tool{Name: "hold"}, Run: h.hold},
+		drivertest.Tool{Tool: driver.Tool{Name: "write"}, Run: writeJSON},
 		drivertest.Tool{Tool: driver.Tool{Name: "raise", Stream: true}, Run: raise},
 		drivertest.Tool{Tool: driver.Tool{Name: "grow", Description: "Grows.\n\nA tree.", InputSchema: treeSchema}},
 		drivertest.Tool{Tool: driver.Tool{Name: "draw", OutputSchema: `{"type": "string", "contentEncoding": "base64"}`}},

@@ -99,12 +99,16 @@ func (req *request) readTimeout(h http.Header) (err error) {
 // metadataOf returns the trace, and the wish for images as files. A worker gives those to an MCP client, so
 // the wish is that client's entry without a way to a client.
 func metadataOf(h http.Header, wanted string) map[string]string {
-	if h.Get(headerPictures) != "true" && !strings.HasPrefix(wanted, "image/") {
+	if !wantsPictures(h, wanted) {
 		return traceOf(h)
 	}
 	metadata := map[string]string{"snakepit-mcp": ""}
 	maps.Copy(metadata, traceOf(h))
 	return metadata
+}
+
+func wantsPictures(h http.Header, wanted string) bool {
+	return h.Get(headerPictures) == "true" || strings.HasPrefix(wanted, "image/")
 }
 
 // option takes an option out of the query, where an EventSource has to put it, or else reads its header.

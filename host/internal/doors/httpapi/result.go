@@ -2,14 +2,17 @@ package httpapi
 
 import (
 	"context"
+	"io"
 	"mime"
 	"net/http"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/snakepit-go/snakepit/host/internal/doors/web"
 	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
 	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/forms"
 	"github.com/snakepit-go/snakepit/internal/jsontool"
 	"github.com/snakepit-go/snakepit/internal/media"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -70,11 +73,19 @@ func writeResult(w http.ResponseWriter, m driver.Message, wanted string) error {
 			return nil
 		}
 	}
-	text, err := jsontool.Result(m.Payload)
+	text, err := forms.JSON(m.Payload, jsontool.Result)
 	if err == nil {
-		web.Write(w, typeJSON, append(text, '\n'))
+		writeLine(w, text)
 	}
 	return err
+}
+
+// writeLine answers with JSON and a newline. The text may be a part of a payload, so nothing is appended to it.
+func writeLine(w http.ResponseWriter, text []byte) {
+	w.Header().Set("Content-Type", typeJSON)
+	w.Header().Set("Content-Length", strconv.Itoa(len(text)+1))
+	_, _ = w.Write(text) //nolint:gosec // JSON, which no browser runs; an error says that the client has left
+	_, _ = io.WriteString(w, "\n")
 }
 
 // writeFile writes a result that is bytes or a file, and reports false for any other result.

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/internal/doors/web"
 	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/forms"
 	"github.com/snakepit-go/snakepit/internal/jsontool"
 	"github.com/snakepit-go/snakepit/internal/tooltypes"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -72,7 +74,7 @@ func (s *eventStream) send(m driver.Message) error {
 	if m.Last && len(m.Payload) == 0 {
 		return nil
 	}
-	text, err := jsontool.Result(m.Payload)
+	text, err := forms.JSON(m.Payload, jsontool.Result)
 	if err != nil {
 		return err
 	}
@@ -109,7 +111,7 @@ func (s *eventStream) write(event string, value any) error {
 }
 
 func (s *eventStream) writeLocked(event string, value any) error {
-	text, err := json.Marshal(value) // one line, whatever the value has
+	text, err := oneLine(value)
 	if err != nil || s.ended {
 		return err
 	}
@@ -130,6 +132,14 @@ func (s *eventStream) writeLocked(event string, value any) error {
 		_, err = fmt.Fprintf(s.w, "%sevent: %s\ndata: %s\n\n", s.ids.next(event), event, text) //nolint:gosec // as above
 	}
 	return cmp.Or(err, http.NewResponseController(s.w).Flush())
+}
+
+// oneLine writes a value as JSON without a line break, which would end its event.
+func oneLine(value any) ([]byte, error) {
+	if text, isText := value.(json.RawMessage); isText && bytes.IndexByte(text, '\n') < 0 && bytes.IndexByte(text, '\r') < 0 {
+		return text, nil
+	}
+	return json.Marshal(value)
 }
 
 // contentType names the charset of events, since some clients read any other text as Latin-1.

@@ -73,6 +73,7 @@ func ownCopy(r driver.Request) driver.Request {
 	r.Metadata = maps.Clone(r.Metadata)
 	r.Awaited = false
 	r.InPlace = false
+	r.Form = 0
 	r.Resumable = true
 	return r
 }

@@ -261,7 +261,10 @@ class Call:
         """They stay open until the call's end, since a stream may go on drawing into them."""
         # Whether results depend on more than their value and the codec.
         self._is_shaped = (
-            request.declared or knobs is not DEFAULT_KNOBS or request.pictures is not None
+            request.declared
+            or request.codec.takes_json
+            or knobs is not DEFAULT_KNOBS
+            or request.pictures is not None
         )
         self._sends_plain = not self._is_shaped and request.codec is not JSON
         self._forks = _Forks.count

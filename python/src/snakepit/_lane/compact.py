@@ -19,6 +19,8 @@ IDENTITY: Final = "identity"
 """The feature of a worker that reads the field identity too."""
 STATE: Final = "state"
 """The feature of a worker that reads the field state too."""
+FORM: Final = "form"
+"""The feature of a worker that reads the field form too."""
 CHUNKS: Final = "chunks"
 """The feature of a host that reads compact chunks."""
 MARK: Final = 1 << 31
@@ -48,6 +50,7 @@ class CompactCall(msgspec.Struct, array_like=True, gc=False):
     run: _Count = 0
     identity: str = ""
     state: bytes = b""
+    form: _Count = 0
     stream: ClassVar[bool] = False
     input: ClassVar[bool] = False
     resume: ClassVar[bool] = False

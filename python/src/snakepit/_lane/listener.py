@@ -37,6 +37,7 @@ _FEATURES: Final = (
     compact.DECLARED,
     compact.IDENTITY,
     compact.STATE,
+    compact.FORM,
     compact.CHUNKS,
     spool.FEATURE,
 )

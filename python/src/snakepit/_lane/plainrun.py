@@ -12,10 +12,10 @@ from snakepit import _values
 from snakepit._api import context, mcpclient
 from snakepit._calls.call import Encoded
 from snakepit._calls.execution import async_result_of, end_child, result_of
+from snakepit._lane.forms import codec_for
 from snakepit._telemetry import tracing
 from snakepit._tools.results.result import DEFAULT_KNOBS
 from snakepit._values import figures
-from snakepit._values.codec import MSGPACK, TABLES
 
 if TYPE_CHECKING:
     from snakepit._lane.plaincall import PlainCall
@@ -89,10 +89,10 @@ def _encoded(plain: PlainCall, value: Any) -> _values.Parts:
     if type(value) is Encoded:
         return value.data
     result = plain.tool.result
-    if asked.declared or dispatcher.knobs is not DEFAULT_KNOBS:
+    if asked.declared or asked.form or dispatcher.knobs is not DEFAULT_KNOBS:
         parts = result.encode(
             value,
-            TABLES if asked.tables else MSGPACK,
+            codec_for(asked),
             dispatcher.knobs,
             strict=dispatcher.strict,
             declared=asked.declared,
@@ -103,7 +103,7 @@ def _encoded(plain: PlainCall, value: Any) -> _values.Parts:
     else:
         parts = result.encode(
             value,
-            TABLES if asked.tables else MSGPACK,
+            codec_for(asked),
             DEFAULT_KNOBS,
             strict=dispatcher.strict,
             declared=False,

@@ -13,8 +13,8 @@ from snakepit._api.tool import NAME
 from snakepit._calls import wire
 from snakepit._calls.call import FRAME_COST, Link
 from snakepit._calls.request import Request
+from snakepit._lane.forms import codec_for
 from snakepit._telemetry import baggage, tracing
-from snakepit._values.codec import MSGPACK, TABLES
 from snakepit.v1 import lane_pb2
 
 if TYPE_CHECKING:
@@ -356,7 +356,7 @@ def request_of(opened: lane_pb2.Call | CompactCall) -> Request:
         stream=opened.stream,
         input=opened.input,
         metadata=dict(opened.metadata) if opened.metadata else {},
-        codec=TABLES if opened.tables else MSGPACK,
+        codec=codec_for(opened),
         declared=opened.declared,
         identity=opened.identity,
         keep=0 if opened.input else opened.keep,

@@ -21,6 +21,9 @@ _MAX_INT_BITS: Final = 14_000
 class Codec(Protocol):
     """Turns values into payloads and back."""
 
+    takes_json: bool
+    """The caller reads only JSON, so a whole result or chunk may be the extension JSON_TEXT."""
+
     def decode(self, data: bytes | memoryview, views: Container[str] | None = None) -> Any:
         """Decodes a payload; with Tool.views its buffers stay in data, where the codec can.
 
@@ -45,8 +48,9 @@ class Codec(Protocol):
 
 
 class _Msgpack:
-    def __init__(self, *, tables: bool) -> None:
+    def __init__(self, *, tables: bool, takes_json: bool = False) -> None:
         self._tables = tables
+        self.takes_json = takes_json
 
     def decode(self, data: bytes | memoryview, views: Container[str] | None = None) -> Any:
         try:
@@ -74,6 +78,8 @@ class _Msgpack:
 
 
 class _Json:
+    takes_json = False  # its payloads have no extensions
+
     def decode(self, data: bytes | memoryview, views: Container[str] | None = None) -> Any:
         del views  # JSON has no buffers
         try:
@@ -173,6 +179,8 @@ def _key(key: Any) -> Any:
 MSGPACK: Final[Codec] = _Msgpack(tables=False)
 TABLES: Final[Codec] = _Msgpack(tables=True)
 """msgpack for callers that read data frames as tables."""
+FOR_JSON: Final[Codec] = _Msgpack(tables=False, takes_json=True)
+"""msgpack for a host that turns it into JSON."""
 JSON: Final[Codec] = _Json()
 
 

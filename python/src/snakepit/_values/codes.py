@@ -30,6 +30,7 @@ MARKER: Final = 19
 MAP: Final = 20
 TABLE: Final = 21
 SHARED: Final = 22
+JSON_TEXT: Final = 23
 
 MAX_DEPTH: Final = 128
 MAX_LISTED: Final = 1 << 20

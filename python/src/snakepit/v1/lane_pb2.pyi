@@ -7,11 +7,18 @@ from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Map
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
+class Form(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    FORM_UNSPECIFIED: _ClassVar[Form]
+    FORM_JSON: _ClassVar[Form]
+
 class Keep(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
     KEEP_UNSPECIFIED: _ClassVar[Keep]
     KEEP_RESUMABLE: _ClassVar[Keep]
     KEEP_NAMED: _ClassVar[Keep]
+FORM_UNSPECIFIED: Form
+FORM_JSON: Form
 KEEP_UNSPECIFIED: Keep
 KEEP_RESUMABLE: Keep
 KEEP_NAMED: Keep
@@ -79,7 +86,7 @@ class Hello(_message.Message):
     def __init__(self, version_min: _Optional[int] = ..., version_max: _Optional[int] = ..., max_frame: _Optional[int] = ..., max_payload: _Optional[int] = ..., call_window: _Optional[int] = ..., lane_window: _Optional[int] = ..., max_calls: _Optional[int] = ..., features: _Optional[_Iterable[str]] = ..., token: _Optional[bytes] = ..., agent: _Optional[str] = ..., loan_threshold: _Optional[int] = ...) -> None: ...
 
 class Call(_message.Message):
-    __slots__ = ("tool", "payload", "session", "timeout_us", "stream", "input", "id", "parent", "metadata", "epoch", "away", "tables", "loan", "revocable", "keep", "resume", "declared", "digest", "run", "identity", "state")
+    __slots__ = ("tool", "payload", "session", "timeout_us", "stream", "input", "id", "parent", "metadata", "epoch", "away", "tables", "loan", "revocable", "keep", "resume", "declared", "digest", "run", "identity", "state", "form")
     class MetadataEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -108,6 +115,7 @@ class Call(_message.Message):
     RUN_FIELD_NUMBER: _ClassVar[int]
     IDENTITY_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
+    FORM_FIELD_NUMBER: _ClassVar[int]
     tool: str
     payload: bytes
     session: str
@@ -129,7 +137,8 @@ class Call(_message.Message):
     run: int
     identity: str
     state: bytes
-    def __init__(self, tool: _Optional[str] = ..., payload: _Optional[bytes] = ..., session: _Optional[str] = ..., timeout_us: _Optional[int] = ..., stream: bool = ..., input: bool = ..., id: _Optional[str] = ..., parent: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., epoch: _Optional[int] = ..., away: bool = ..., tables: bool = ..., loan: _Optional[_Union[Loan, _Mapping]] = ..., revocable: bool = ..., keep: _Optional[_Union[Keep, str]] = ..., resume: bool = ..., declared: bool = ..., digest: _Optional[int] = ..., run: _Optional[int] = ..., identity: _Optional[str] = ..., state: _Optional[bytes] = ...) -> None: ...
+    form: Form
+    def __init__(self, tool: _Optional[str] = ..., payload: _Optional[bytes] = ..., session: _Optional[str] = ..., timeout_us: _Optional[int] = ..., stream: bool = ..., input: bool = ..., id: _Optional[str] = ..., parent: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., epoch: _Optional[int] = ..., away: bool = ..., tables: bool = ..., loan: _Optional[_Union[Loan, _Mapping]] = ..., revocable: bool = ..., keep: _Optional[_Union[Keep, str]] = ..., resume: bool = ..., declared: bool = ..., digest: _Optional[int] = ..., run: _Optional[int] = ..., identity: _Optional[str] = ..., state: _Optional[bytes] = ..., form: _Optional[_Union[Form, str]] = ...) -> None: ...
 
 class Loan(_message.Message):
     __slots__ = ("offset", "length")
