@@ -1,4 +1,4 @@
-"""Tools for jobs that need other jobs, with results that msgpack lacks. It needs 45d01416 or later."""
+"""Tools for jobs that need other jobs, with typed results. It needs 45d01416 or later."""
 
 from dataclasses import dataclass
 from datetime import date
