@@ -153,8 +153,8 @@ lint-proto: need-go tools-proto
 	cd proto && buf lint && buf format -d --exit-code
 
 # ruff reads all Python, the type checker the SDK's source alone.
-# One file there is no Python, for a test of what the host says of it.
-RUFF_TESTS = --config python/pyproject.toml --exclude syntax_error.py integration cmd internal/pack packaging/chart
+# One file there is no Python, for a test of what the host says of it, and one is generated.
+RUFF_TESTS = --config python/pyproject.toml --exclude syntax_error.py --exclude '*_pb2.py' integration cmd internal/pack packaging/chart
 
 .PHONY: lint-python
 lint-python: $(VENV)/.lint
@@ -193,6 +193,7 @@ generate: tools-proto $(GENERATOR)/.ready ## Regenerate the wire code of both la
 	$(GENERATOR)/bin/python -m grpc_tools.protoc -I proto --grpc_python_out=python/src $(SDK_SERVICES)
 	cd examples/kv && $(GENERATOR)/bin/python -m grpc_tools.protoc -I . --python_out=. --pyi_out=. --grpc_python_out=. \
 	  --go_out=kvpb --go_opt=paths=source_relative --go-grpc_out=kvpb --go-grpc_opt=paths=source_relative kv.proto
+	cd integration/bench/orderpb && $(GENERATOR)/bin/python -m grpc_tools.protoc -I . --python_out=. --go_out=. --go_opt=paths=source_relative order.proto
 
 # What the tree held before counts, not what is committed: it works on a tree with changes too.
 GENERATED = git ls-files -z -- '*.pb.go' '*_pb2.py' '*_pb2.pyi' '*_pb2_grpc.py' | xargs -0 sha256sum

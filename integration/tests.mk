@@ -21,8 +21,8 @@ CALLERS ?= 16
 # The memory of all sessions in `make bench-bucket`.
 MIB ?= 2048
 # The parts of `make bench`, or "all". Each is a target with "measure-" before its name.
-PARTS ?= calls growth mixed
-ALL_PARTS := calls doors growth mixed workers memory remembered interpreter failover durable ids jobs backlog packs models
+PARTS ?= calls shapes growth mixed
+ALL_PARTS := calls doors shapes gaps large growth mixed workers memory remembered interpreter failover durable ids jobs backlog packs models
 # Not empty: `make bench` installs Ray, or etcd, and measures it beside the part calls.
 RAY ?=
 ETCD ?=
@@ -250,7 +250,7 @@ each_part = [ "$$(uname)" = Linux ] || { echo "Left out: all parts, since the be
 bench: need-go ## Measure PARTS (or all), and write their tables in docs/performance.md; RAY=1 and ETCD=1 add those peers
 	@$(call each_part,$(bench_parts),$(if $(SNAKEPIT_TEST_SHRINK),,-write docs/performance.md))
 
-bench-check: setup ## Fail when calls are slower than in the last release, which runs in turns with the working tree
+bench-check: setup dev ## Fail when calls are slower than in the last release, which runs in turns with the working tree
 	go run ./integration/bench --python $(VENV)/bin/python --check $(if $(PLANT),--plant)
 
 bench-growth: PARTS = growth mixed memory backlog
@@ -274,6 +274,16 @@ measure-calls: build $(BENCH_VENV)/.ready
 
 measure-doors: build $(BENCH_VENV)/.ready
 	go run ./integration/bench --python $(BENCH_VENV)/bin/python --metrics --only ratio/door --rounds 7 --each 70ms
+
+measure-shapes: build $(BENCH_VENV)/.ready
+	go run ./integration/bench --python $(BENCH_VENV)/bin/python --metrics --only ratio/shapes --rounds 5 --each 200ms
+
+measure-gaps: build $(BENCH_VENV)/.ready
+	go run ./integration/bench --python $(BENCH_VENV)/bin/python --metrics --only ratio/gaps --rounds 5 --each 100ms
+
+# A call takes seconds, so each turn is one call.
+measure-large: build $(BENCH_VENV)/.ready
+	go run ./integration/bench --python $(BENCH_VENV)/bin/python --metrics --only ratio/large/ --rounds 3 --each 20ms
 
 measure-growth: setup
 	go run ./integration/bench --python $(VENV)/bin/python --metrics --only ratio/growth

@@ -35,7 +35,7 @@ type comparison struct {
 // comparisons returns all figures of the check, in the order in which they're measured. Consecutive entries with the same
 // system share their hosts within a round. Among those, the workloads that leave background work behind come last.
 func comparisons() []*comparison {
-	return []*comparison{
+	return append([]*comparison{
 		{name: "a small call, embedded", system: embedded, workload: small},
 		{name: "a stream of 1,000 chunks", system: embedded, workload: chunks},
 		{name: "calls of 64 callers", system: embedded, workload: crowded},
@@ -48,7 +48,7 @@ func comparisons() []*comparison {
 		{name: "HTTP requests", system: overHTTP, workload: json32},
 		{name: "a cold call", system: command, workload: cold},
 		{name: "a worker's start", system: growingPool, workload: oneMoreWorker},
-	}
+	}, shapeComparisons()...)
 }
 
 // check compares the working tree with the last release.

@@ -147,12 +147,18 @@ func (s *systems) startDoor(ctx context.Context, name string, w workload) (_ sys
 }
 
 func (s *systems) embeddedDoor(ctx context.Context, w workload) (operate, error) {
-	sp, err := embed.Start(ctx, embed.Config{Adapter: adapter, DataDir: s.dir + "/embedded", Jobs: sqlite.Driver(), Set: s.knobs(w, s.telemetryKnobs()...)})
-	if err != nil {
-		return nil, err
+	sp, err := s.embedWithJobs(ctx, w)
+	return operationsOf(sp), err
+}
+
+// embedWithJobs starts an embedded host with a data directory, stored jobs and all telemetry.
+func (s *systems) embedWithJobs(ctx context.Context, w workload) (*embed.Host, error) {
+	data := fmt.Sprint(s.dir, "/embedded-", len(s.closers))
+	sp, err := embed.Start(ctx, embed.Config{Adapter: w.stage.adapter(), DataDir: data, Jobs: sqlite.Driver(), Set: s.knobs(w, s.telemetryKnobs()...)})
+	if err == nil {
+		s.closers = append(s.closers, sp.Close)
 	}
-	s.closers = append(s.closers, sp.Close)
-	return operationsOf(sp), nil
+	return sp, err
 }
 
 func operationsOf(sp snakepit.Caller) operate {

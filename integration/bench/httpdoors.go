@@ -19,8 +19,19 @@ type poster struct {
 	body    bytes.Buffer
 }
 
-// httpDoor connects to the host's HTTP port, or starts a twin and connects to that.
 func (s *systems) httpDoor(ctx context.Context, name string) (operate, error) {
+	p, err := s.connect(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	if name == overHTTP || name == fastAPI {
+		return p.callTool, nil
+	}
+	return p.callMCP, p.initializeMCP()
+}
+
+// connect connects to the host's HTTP port, or starts a twin and connects to that.
+func (s *systems) connect(ctx context.Context, name string) (*poster, error) {
 	address, token, err := s.httpPort(ctx, name)
 	if err != nil {
 		return nil, err
@@ -32,10 +43,7 @@ func (s *systems) httpDoor(ctx context.Context, name string) (operate, error) {
 	s.closers = append(s.closers, conn.Close)
 	p := &poster{conn: conn, answers: bufio.NewReaderSize(conn, 64<<10)}
 	p.headers = fmt.Sprintf("Host: %s\r\nAuthorization: Bearer %s\r\nContent-Type: application/json\r\n", address, token)
-	if name == overHTTP || name == fastAPI {
-		return p.callTool, nil
-	}
-	return p.callMCP, p.initializeMCP()
+	return p, nil
 }
 
 func (s *systems) httpPort(ctx context.Context, name string) (address, token string, err error) {
@@ -71,9 +79,15 @@ func (p *poster) initializeMCP() error {
 }
 
 func (p *poster) callMCP(_ context.Context, w workload, text string) (int, error) {
-	const form = `{"jsonrpc":"2.0","id":%q,"method":"tools/call","params":{"name":%q,"arguments":%s}}`
-	_, err := p.post("/mcp", "", fmt.Sprintf(form, rand.Text(), w.operation, jsonOf(text)))
+	err := p.postToolCall(w.operation, jsonOf(text))
 	return w.textIn(p.body.Bytes(), text), err
+}
+
+// postToolCall calls a tool by MCP.
+func (p *poster) postToolCall(tool, arguments string) error {
+	const form = `{"jsonrpc":"2.0","id":%q,"method":"tools/call","params":{"name":%q,"arguments":%s}}`
+	_, err := p.post("/mcp", "", fmt.Sprintf(form, rand.Text(), tool, arguments))
+	return err
 }
 
 // post leaves the answer's body in p.body. Any status but a success is an error.

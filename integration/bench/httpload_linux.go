@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"time"
 	"unsafe"
 
@@ -125,16 +126,33 @@ func (l *httpLoad) wait() ([]unix.EpollEvent, error) {
 	}
 	latest := slices.MaxFunc(l.conns, func(a, b *httpConn) int { return a.sent.Compare(b.sent) })
 	if time.Since(latest.sent) > answerTimeout {
-		return nil, fmt.Errorf("after %s, the answer is %q", answerTimeout, latest.got)
+		return nil, fmt.Errorf("after %s, the answer is %.300q", answerTimeout, latest.got)
 	}
 	return nil, nil
 }
 
 func (c *httpConn) send() error {
 	c.sent, c.got = time.Now(), c.got[:0]
-	n, err := rawio.WriteNow(c.fd, c.request)
-	if err == nil && n < len(c.request) {
-		return io.ErrShortWrite
+	for rest := c.request; ; {
+		n, err := rawio.WriteNow(c.fd, rest)
+		rest = rest[n:]
+		if len(rest) == 0 || (err != nil && !errors.Is(err, unix.EAGAIN)) {
+			return err
+		}
+		if err := c.awaitRoom(); err != nil {
+			return err
+		}
+	}
+}
+
+// awaitRoom blocks until the socket takes more of a large request. That is rare, since loopback's buffers hold megabytes.
+func (c *httpConn) awaitRoom() error {
+	n, err := unix.Poll([]unix.PollFd{{Fd: int32(c.fd), Events: unix.POLLOUT}}, int(answerTimeout.Milliseconds())) //nolint:gosec // it's a descriptor
+	switch {
+	case errors.Is(err, unix.EINTR):
+		return nil
+	case err == nil && n == 0:
+		return fmt.Errorf("the server has read nothing for %s", answerTimeout)
 	}
 	return err
 }
@@ -142,14 +160,28 @@ func (c *httpConn) send() error {
 // receive reads the available bytes, and reports whether the whole expected answer has arrived. A status other than 200 is
 // an error.
 func (c *httpConn) receive() (isWhole bool, _ error) {
+	c.got = slices.Grow(c.got, len(c.got)/2)
 	n, err := rawio.ReadNow(c.fd, c.got[len(c.got):cap(c.got)])
 	if n == 0 {
-		return false, fmt.Errorf("after %q: %w", c.got, cmp.Or(err, io.ErrUnexpectedEOF))
+		return false, fmt.Errorf("after %.300q: %w", c.got, cmp.Or(err, io.ErrUnexpectedEOF))
 	}
 	c.got = c.got[:len(c.got)+n]
 	head, body, hasHead := bytes.Cut(c.got, []byte("\r\n\r\n"))
 	if hasHead && !bytes.HasPrefix(head, []byte("HTTP/1.1 200 ")) {
 		return false, fmt.Errorf("the answer is %q", c.got)
 	}
+	if c.answer == nil {
+		return hasHead && isWholeBody(head, body), nil
+	}
 	return bytes.Equal(bytes.TrimSpace(body), c.answer), nil
+}
+
+// isWholeBody reports whether a body of JSON has its announced length, or else its last chunk.
+func isWholeBody(head, body []byte) bool {
+	_, rest, hasLength := bytes.Cut(bytes.ToLower(head), []byte("\r\ncontent-length: "))
+	if !hasLength {
+		return bytes.HasSuffix(body, []byte("\r\n0\r\n\r\n"))
+	}
+	length, _, _ := bytes.Cut(rest, []byte("\r\n"))
+	return string(length) == strconv.Itoa(len(body))
 }

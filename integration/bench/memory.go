@@ -29,8 +29,11 @@ func withMemory(run system, host int, workers []int) system {
 
 // memoryOf returns a field of a process's smaps_rollup, in bytes. The field "Pss" counts a page that n processes share as
 // 1/n of a page. The field "Anonymous" leaves out file-backed pages, such as those of the executable.
-func memoryOf(pid int, field string) (uint64, error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
+func memoryOf(pid int, field string) (uint64, error) { return sizeIn(pid, "smaps_rollup", field) }
+
+// sizeIn returns a size from one of a process's files in /proc, in bytes.
+func sizeIn(pid int, file, field string) (uint64, error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
 	if err != nil {
 		return 0, err
 	}
@@ -46,7 +49,7 @@ func (r *report) memoryTable() [][]string {
 	table := [][]string{{"MEMORY", "HOST", "WORKERS", "FOR EACH MORE CALLER OR SESSION"}}
 	for _, t := range ratios() {
 		many, few := r.find(t.ours), r.find(t.beside)
-		if many == nil || few == nil || !few.apart {
+		if many == nil || few == nil || few.HostMemory == 0 {
 			continue
 		}
 		table = append(table, []string{
@@ -62,7 +65,7 @@ func (r *report) memoryMetrics() map[string]float64 {
 	metrics := map[string]float64{}
 	for _, t := range ratios() {
 		many, few := r.find(t.ours), r.find(t.beside)
-		if many == nil || few == nil || !few.apart {
+		if many == nil || few == nil || few.HostMemory == 0 {
 			continue
 		}
 		name := "caller-KiB"

@@ -14,13 +14,15 @@ func (n rowName) String() string { return n.workload + "/" + n.system }
 type quantity string
 
 const (
-	rate    quantity = "calls/s"
-	latency quantity = "p50"
-	cpu     quantity = "CPU a call"
+	rate       quantity = "calls/s"
+	latency    quantity = "p50"
+	cpu        quantity = "CPU a call"
+	timeOfEach quantity = "time a call" // of concurrent callers: the inverse of their rate
+	peak       quantity = "a worker's peak of memory"
 )
 
 func (q quantity) of(f figures) float64 {
-	return map[quantity]float64{rate: f.Rate, latency: f.P50, cpu: f.CPU}[q]
+	return map[quantity]float64{rate: f.Rate, latency: f.P50, cpu: f.CPU, timeOfEach: 1 / f.Rate, peak: float64(f.WorkerPeak)}[q]
 }
 
 // ratio divides a quantity of the row ours by the same quantity of the row beside. Both rows come from the same run.
@@ -55,7 +57,7 @@ func ratios() []ratio {
 		{"growth-embedded-sessions", cpu, rowName{manySessions, embedded}, rowName{fewSessions, embedded}},
 		{"growth-client-sessions", cpu, rowName{manySessions, client}, rowName{fewSessions, client}},
 		{"cold", latency, rowName{cold, command}, rowName{cold, bareImport}},
-	}, durableRatios(), doorRatios())
+	}, durableRatios(), doorRatios(), shapeRatios(), largeRatios())
 }
 
 // String describes what the ratio compares. If both rows have the same workload or system, that name appears only once.

@@ -89,7 +89,7 @@ func (s side) checkSDK(ctx context.Context, o options) error {
 func buildBench(ctx context.Context, baseline release.Release, tree string) (string, error) {
 	replace := map[string]string{}
 	digest := sha256.New()
-	patterns := []string{folder + "*.go", "integration/internal/release/*"}
+	patterns := []string{folder + "*.go", folder + "orderpb/*.go", "integration/internal/release/*"}
 	for _, library := range []string{"loadgen", "names", "output", "proc", "rawio"} { // Both sides are measured by the same code.
 		patterns = append(patterns, "internal/"+library+"/*.go")
 	}

@@ -32,6 +32,8 @@ type figures struct {
 	// HostMemory and WorkerMemory are in bytes, without file-backed pages. They're zero unless workload.apart is set.
 	HostMemory   uint64 `json:"host_memory,omitempty"`
 	WorkerMemory uint64 `json:"worker_memory,omitempty"`
+	// WorkerPeak is the most resident memory that one worker has had, in bytes. Only largeStage measures it.
+	WorkerPeak uint64 `json:"worker_peak,omitempty"`
 }
 
 // row is one workload on one system.
@@ -102,6 +104,7 @@ func (r *row) measure(ctx context.Context, all *systems, d time.Duration) error 
 		CPU:          median(r.rounds, cpu.of),
 		HostMemory:   uint64(median(r.rounds, func(f figures) float64 { return float64(f.HostMemory) })),
 		WorkerMemory: uint64(median(r.rounds, func(f figures) float64 { return float64(f.WorkerMemory) })),
+		WorkerPeak:   uint64(median(r.rounds, peak.of)),
 	}
 	return errors.Join(err, ctx.Err())
 }
@@ -164,14 +167,16 @@ func (r *report) save(path string) error {
 // writeMetrics prints the figures for integration/internal/figures, in the format of `go test -bench`.
 func (r *report) writeMetrics() error {
 	metrics := r.memoryMetrics()
-	for _, t := range ratios() {
-		if ours, theirs := r.find(t.ours), r.find(t.beside); ours != nil && theirs != nil {
-			metrics[t.name] = t.of(ours, theirs)
-		}
+	maps.Copy(metrics, r.ratioValues())
+	for _, s := range r.summaries() {
+		metrics[s.name] = s.value
 	}
 	for _, row := range r.Rows {
 		metrics["seconds/"+row.Name+"/"+row.System] = row.P50
 		metrics["rate/"+row.Name+"/"+row.System] = row.Rate
+		if row.WorkerPeak > 0 {
+			metrics["peak-MiB/"+row.Name+"/"+row.System] = float64(row.WorkerPeak) / (1 << 20)
+		}
 	}
 	maps.Copy(metrics, r.Telemetry.metrics())
 	for _, name := range slices.Sorted(maps.Keys(metrics)) {
@@ -182,6 +187,17 @@ func (r *report) writeMetrics() error {
 	return nil
 }
 
+// ratioValues returns the ratios for which both rows were measured, by their names.
+func (r *report) ratioValues() map[string]float64 {
+	values := map[string]float64{}
+	for _, t := range ratios() {
+		if ours, theirs := r.find(t.ours), r.find(t.beside); ours != nil && theirs != nil {
+			values[t.name] = t.of(ours, theirs)
+		}
+	}
+	return values
+}
+
 // ratioTable returns a table of the ratios for which both rows were measured.
 func (r *report) ratioTable() [][]string {
 	table := [][]string{{"RATIO", "IS", "OF"}}
@@ -189,6 +205,9 @@ func (r *report) ratioTable() [][]string {
 		if ours, theirs := r.find(t.ours), r.find(t.beside); ours != nil && theirs != nil {
 			table = append(table, []string{t.name, fmt.Sprintf("%.3f", t.of(ours, theirs)), t.String()})
 		}
+	}
+	for _, s := range r.summaries() {
+		table = append(table, []string{s.name, fmt.Sprintf("%.3f", s.value), s.of})
 	}
 	return table
 }

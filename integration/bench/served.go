@@ -31,7 +31,7 @@ type servedHost struct {
 func (s *systems) serve(ctx context.Context, name string, w workload, flags ...string) (*servedHost, error) {
 	name = fmt.Sprint(name, "-", len(s.closers))
 	h := &servedHost{program: s.program, data: filepath.Join(s.dir, name), socket: filepath.Join(s.dir, name+".sock")}
-	args := []string{"serve", "-o", "json", "--adapter", adapter, "--data-dir", h.data, "--set", "socket=" + h.socket, "--set", "node=" + name}
+	args := []string{"serve", "-o", "json", "--adapter", w.stage.adapter(), "--data-dir", h.data, "--set", "socket=" + h.socket, "--set", "node=" + name}
 	for _, knob := range s.knobs(w, s.telemetryKnobs()...) {
 		args = append(args, "--set", knob)
 	}

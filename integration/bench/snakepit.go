@@ -30,6 +30,9 @@ func (o options) knobs(w workload, more ...string) []string {
 	if w.durable != "" {
 		knobs = append(knobs, "queue_size=5000")
 	}
+	if w.stage == largeStage { // One worker has all calls, which take seconds.
+		knobs = append(knobs, "pool_size=1", "call_timeout=10m")
+	}
 	if w.durability != "" {
 		knobs = append(knobs, "session_durability="+w.durability)
 	}

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/internal/loadgen"
 )
 
@@ -31,13 +32,16 @@ type systems struct {
 	running map[instance]system
 	closers []func() error
 
-	behindDoors *servedHost // the host of doorStage; nil until a door is started
+	behindDoors *servedHost        // the served host of doorStage or gapStage; nil until a door is started
+	behindGaps  snakepit.Caller    // the embedded host of gapStage; nil until it's needed
+	samples     map[string]*sample // by the name of their shape; nil until they're needed
 }
 
-// instance is the key of a running system. Workloads share a running system unless they need a different number of slots
-// or durability, or hosts of their own.
+// instance is the key of a running system. Workloads share a running system unless they need a different adapter, number of
+// slots or durability, or hosts of their own.
 type instance struct {
 	system     string
+	adapter    string
 	slots      int
 	durability string
 	only       string // the name of the only workload that uses this instance; empty if the instance is shared
@@ -53,7 +57,7 @@ func newSystems(o options) (*systems, error) {
 }
 
 func (s *systems) started(ctx context.Context, name string, w workload) (_ system, err error) {
-	key := instance{system: name, slots: w.slots, durability: w.durability}
+	key := instance{system: name, adapter: w.stage.adapter(), slots: w.slots, durability: w.durability}
 	if w.apart {
 		key.only = w.Name
 	}
@@ -64,8 +68,11 @@ func (s *systems) started(ctx context.Context, name string, w workload) (_ syste
 }
 
 func (s *systems) start(ctx context.Context, name string, w workload) (system, error) {
-	if w.stage == doorStage {
-		return s.startDoor(ctx, name, w)
+	starts := map[stage]func(context.Context, string, workload) (system, error){
+		doorStage: s.startDoor, shapeStage: s.startForShapes, gapStage: s.startForGaps, largeStage: s.startForLarge,
+	}
+	if start := starts[w.stage]; start != nil {
+		return start(ctx, name, w)
 	}
 	switch name {
 	case embedded, unobserved:

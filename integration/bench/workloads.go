@@ -60,12 +60,15 @@ const (
 	httpStage
 	coldStage
 	durableStage // needs etcd
-	// The stages from here on run only if --only selects them. All but the last measure how costs grow with the load.
+	// The stages from here on run only if --only selects them. Those before doorStage measure how costs grow with the load.
 	scaleStage
 	stateScaleStage
 	idsScaleStage
 	memoryScaleStage
 	doorStage
+	shapeStage
+	gapStage
+	largeStage
 	stages
 )
 
@@ -77,6 +80,15 @@ func (s stage) stretch() int {
 		return 5
 	}
 	return 1
+}
+
+// adapter returns the path of the stage's adapter.
+func (s stage) adapter() string {
+	own := map[stage]string{shapeStage: "tools.py", gapStage: "gaps.py", largeStage: "large.py"}
+	if own[s] == "" {
+		return adapter
+	}
+	return shapesFolder + own[s]
 }
 
 // workload describes the calls of a measurement: the payload, the number of callers, and what the tool does.
@@ -96,7 +108,8 @@ type workload struct {
 	slots      int    // the number of call slots of each worker; zero: the default
 	apart      bool   // the workload gets its own host processes, and their memory use is measured
 	planted    bool   // calls are slowed down on purpose; see plantSlowdown
-	operation  string // what a door does; see doors.go
+	operation  string // what a door does; see doors.go. In largeStage, the tool
+	shape      string // the name of the shape whose values are sent; see shapes.go
 	durability string // the knob session_durability; empty: the default
 	stage      stage
 	systems    []string
@@ -134,7 +147,7 @@ func workloads() []workload {
 		{Name: asyncChanges, Size: 100, Callers: 64, sessions: 64, remembers: true, durability: "async"},
 		{Name: syncChanges, Size: 100, Callers: 64, sessions: 64, remembers: true, durability: "sync", slots: durableSlots},
 		{Name: oneMoreWorker, Callers: 1, stage: coldStage},
-	}, durableWorkloads(), doorWorkloads())
+	}, durableWorkloads(), doorWorkloads(), shapeWorkloads(), largeWorkloads())
 }
 
 func findWorkload(name string) (workload, error) {

@@ -11,6 +11,9 @@ func parts() []part {
 	return []part{
 		{"calls", callTables(), nil},
 		{"doors", []table{doorTable()}, nil},
+		{"shapes", shapeTables(), nil},
+		{"gaps", []table{gapTable()}, nil},
+		{"large", []table{largeTable()}, nil},
 		{"growth", growthTables(), callBounds()},
 		{"mixed", []table{list(
 			row{"mixed-sleep", "the quick calls' 95th percentile with memory, to that without sessions", ""},
