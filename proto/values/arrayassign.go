@@ -46,7 +46,7 @@ func (d dtype) rows(shape []int, data []byte, v reflect.Value) error {
 }
 
 func (d dtype) row(shape []int, data []byte, v reflect.Value) error {
-	if isSequence(v) && !readsItself(v.Type()) {
+	if isSequence(v.Type()) && !readsItself(v.Type()) {
 		return d.rows(shape, data, v)
 	}
 	return assign(Array{DType: d.name, Shape: shape, Data: bytes.Clone(data)}, v)

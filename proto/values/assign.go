@@ -25,7 +25,7 @@ func assignTo[T any](got any, out *T) error { return assign(got, reflect.ValueOf
 // assign sets a variable to a value that was read, where it fits without loss.
 func assign(got any, v reflect.Value) error {
 	if got == nil {
-		setNil(v)
+		setNil(planOf(v.Type()), v)
 		return nil
 	}
 	g := reflect.ValueOf(got)
@@ -199,10 +199,10 @@ func assignSequence(got any, v reflect.Value) error {
 		return assignArray(got, v)
 	}
 	g := reflect.ValueOf(got)
-	if g.Kind() != reflect.Slice || !isSequence(v) {
+	if g.Kind() != reflect.Slice || !isSequence(v.Type()) {
 		return mismatch(got, v)
 	}
-	return fill(v, g.Len(), func(i int, element reflect.Value) error { return assign(g.Index(i).Interface(), element) })
+	return fill(planOf(v.Type()), v, g.Len(), func(i int, element reflect.Value) error { return assign(g.Index(i).Interface(), element) })
 }
 
 func assignBytes(b []byte, v reflect.Value) error {

@@ -2,11 +2,8 @@ package values
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"reflect"
-
-	"github.com/vmihailenco/msgpack/v5"
 )
 
 // Decode decodes data, exactly one value, into out, a pointer. proto/VALUES.md
@@ -26,17 +23,16 @@ func DecodeOwned(data []byte, out any) error {
 func DecodeStrict(data []byte, out any) error { return Rules{Strict: true}.Decode(data, out) }
 
 func decodeInto(r *reader, out any, rules Rules) error {
-	defer msgpack.PutDecoder(r.in)
 	v := reflect.ValueOf(out)
 	if v.Kind() != reflect.Pointer || v.IsNil() {
 		return &Error{Path: "$", Message: fmt.Sprintf("can't decode into %T: it's no pointer", out)}
 	}
-	d := decoder{r, rules}
-	if err := d.value(v.Elem()); err != nil {
+	d, p := decoder{r, rules}, planOf(v.Type().Elem())
+	if err := d.value(p, v.Elem()); err != nil {
 		return final(err)
 	}
 	if rules.Complete {
-		return final(cmp.Or(d.end(), checkMembers(v.Elem(), 0)))
+		return final(cmp.Or(d.end(), checkMembers(p, v.Elem(), 0)))
 	}
 	return final(d.end())
 }
@@ -49,55 +45,48 @@ type decoder struct {
 
 func (d decoder) parser() parser { return parser{d.reader, false} }
 
-func (d decoder) value(v reflect.Value) error {
-	k, err := d.kind()
-	if err != nil {
-		return err
+// value reads the next value into v, whose type has the plan p.
+func (d decoder) value(p *plan, v reflect.Value) error {
+	switch k := d.peek(); k { //nolint:exhaustive // the plan reads the others
+	case kindInvalid:
+		return d.invalid()
+	case kindNil:
+		d.at++
+		return d.none(p, v)
+	default:
+		return p.decode(d, p, k, v)
 	}
-	if k == kindNil {
-		if _, err := d.number(k); err != nil {
-			return err
-		}
-		return d.none(v)
+}
+
+// decoderFor chooses how a type is read. Each function reads what its type is written as, and leaves any other value to
+// [decoder.converted].
+func decoderFor(p *plan) decodeFunc {
+	switch t := p.t; {
+	case t.Kind() == reflect.Pointer:
+		return decoder.pointer
+	case t.Kind() == reflect.Interface && t.NumMethod() == 0:
+		return decoder.untyped
+	case p.read != byKind:
+		return decoder.self
+	case t == reflect.TypeFor[Map]():
+		return decoder.ordered
+	case isSequence(t):
+		return decoder.sequence
+	case t.Kind() == reflect.Map:
+		return decoder.mapping
+	case t.Kind() == reflect.Struct && !isOurs(t):
+		return decoder.structure
 	}
-	if v.Kind() == reflect.Pointer {
-		return d.pointer(v)
+	return scalarDecoder(p.t)
+}
+
+// converted reads a value of another type than the variable's, which it may still fit.
+func (d decoder) converted(p *plan, k kind, v reflect.Value) error {
+	if k == kindExt {
+		return d.extension(p, v)
 	}
-	if v.Kind() == reflect.Interface && v.NumMethod() == 0 {
-		got, err := d.parser().any()
-		if err != nil {
-			return err
-		}
-		return assign(got, v)
-	}
-	if done, err := d.plain(k, v); done {
-		return err
-	}
-	if readsItself(v.Type()) {
-		return d.self(k, v)
-	}
-	switch k {
-	case kindArray:
-		if isSequence(v) || isTuple(v) {
-			return d.sequence(v)
-		}
-	case kindMap:
-		if v.Kind() == reflect.Struct && !isOurs(v.Type()) {
-			return d.structure(v)
-		}
-		if v.Kind() == reflect.Map {
-			return d.mapping(v)
-		}
-		if v.Type() == reflect.TypeFor[Map]() {
-			return d.ordered(v)
-		}
-	case kindExt:
-		return d.extension(v)
-	case kindString:
-		if d.atQuoted() {
-			return d.textOrNumber(v)
-		}
-	case kindInvalid, kindNil, kindBool, kindInt, kindUint, kindFloat32, kindFloat64, kindBytes:
+	if d.atQuoted() {
+		return d.textOrNumber(v)
 	}
 	got, err := d.parser().any()
 	if err != nil {
@@ -106,47 +95,27 @@ func (d decoder) value(v reflect.Value) error {
 	return assign(got, v)
 }
 
-// plain reads what fits a variable of a predeclared type as it is, without a
-// detour. It reports false if the value needs the general path.
-func (d decoder) plain(k kind, v reflect.Value) (done bool, err error) {
-	switch {
-	case v.Type().PkgPath() != "":
-		return false, nil
-	case k == kindFloat64 && v.Kind() == reflect.Float64:
-		f, err := d.in.DecodeFloat64()
-		v.SetFloat(f)
-		return true, short(err)
-	case k == kindInt && v.CanInt():
-		n, err := d.in.DecodeInt64()
-		if err == nil && v.OverflowInt(n) {
-			return true, assignInt(n, v)
-		}
-		v.SetInt(n)
-		return true, short(err)
-	case k == kindBytes && v.Type() == reflect.TypeFor[[]byte]():
-		b, err := d.bytes()
-		v.SetBytes(d.keep(b))
-		return true, err
-	case k == kindString && v.Kind() == reflect.String:
-		s, err := d.string()
-		v.SetString(s)
-		return true, err
+func (d decoder) untyped(_ *plan, _ kind, v reflect.Value) error {
+	got, err := d.parser().any()
+	if err == nil {
+		v.Set(reflect.ValueOf(got))
 	}
-	return false, nil
+	return err
 }
 
-func (d decoder) pointer(v reflect.Value) error {
-	if d.rules.Complete && d.skipsGap(v.Type()) {
-		return d.none(v)
+func (d decoder) pointer(p *plan, k kind, v reflect.Value) error {
+	if d.rules.Complete && k == kindFloat64 && d.skipsGap(p.t) {
+		return d.none(p, v)
 	}
 	if v.IsNil() {
-		v.Set(reflect.New(v.Type().Elem()))
+		v.Set(reflect.New(p.elem.t))
 	}
 	if err := d.enter(); err != nil { // a type may be a pointer to itself
 		return err
 	}
 	defer d.leave()
-	err := d.value(v.Elem())
+	elem := p.elem.plan()
+	err := elem.decode(d, elem, k, v.Elem())
 	if isMissing(err) {
 		v.SetZero()
 		return nil
@@ -154,44 +123,44 @@ func (d decoder) pointer(v reflect.Value) error {
 	return err
 }
 
-// isSequence reports whether v is a Go array or slice that isn't bytes.
-func isSequence(v reflect.Value) bool {
-	isList := v.Kind() == reflect.Slice || v.Kind() == reflect.Array
-	return isList && v.Type().Elem().Kind() != reflect.Uint8 && v.Type() != reflect.TypeFor[Map]()
+// isSequence reports whether t is a Go array or slice that isn't bytes.
+func isSequence(t reflect.Type) bool {
+	isList := t.Kind() == reflect.Slice || t.Kind() == reflect.Array
+	return isList && t.Elem().Kind() != reflect.Uint8 && t != reflect.TypeFor[Map]()
 }
 
-func (d decoder) sequence(v reflect.Value) error {
-	n, err := d.arrayLen()
+// sequence reads an array into a slice or a Go array.
+func (d decoder) sequence(p *plan, k kind, v reflect.Value) error {
+	if k != kindArray {
+		return d.converted(p, k, v)
+	}
+	n, err := d.enterArray()
 	if err != nil {
 		return err
 	}
-	if err := d.enter(); err != nil {
-		return err
-	}
 	defer d.leave()
-	if v.Kind() == reflect.Struct {
-		return d.items(v, n)
-	}
-	if d.numbers(v, n) {
+	if p.numbers != nil && d.numbers(p, v, n) {
 		return nil
 	}
-	return fill(v, n, func(_ int, element reflect.Value) error { return d.value(element) })
+	elem := p.elem.plan()
+	return fill(p, v, n, func(_ int, element reflect.Value) error { return d.value(elem, element) })
 }
 
+// firstBytes bounds the memory of a slice before its elements are seen: nested arrays may each claim all the data that's left.
+const firstBytes = 16 << 10
+
 // fill sets n elements of a slice, or of an array that has exactly as many.
-func fill(v reflect.Value, n int, set func(int, reflect.Value) error) error {
-	if v.Kind() == reflect.Array {
-		if v.Len() != n {
-			return faultf("%d elements don't fit into %s", n, v.Type())
-		}
-	} else {
-		v.Set(reflect.MakeSlice(v.Type(), 0, min(n, firstCap)))
+func fill(p *plan, v reflect.Value, n int, set func(int, reflect.Value) error) error {
+	if v.Kind() == reflect.Slice {
+		v.Set(p.empty)
+	} else if v.Len() != n {
+		return faultf("%d elements don't fit into %s", n, v.Type())
 	}
 	for i := range n {
-		if v.Kind() == reflect.Slice {
-			v.Grow(1)
-			v.SetLen(i + 1)
-			v.Index(i).SetZero()
+		if i == v.Len() {
+			more := min(n-i, max(3*i, 1+firstBytes/int(1+p.elem.t.Size()))) //nolint:gosec // a type's size fits
+			v.Grow(more)
+			v.SetLen(i + more)
 		}
 		if err := set(i, v.Index(i)); err != nil {
 			return atIndex(err, i)
@@ -202,35 +171,35 @@ func fill(v reflect.Value, n int, set func(int, reflect.Value) error) error {
 
 // extension reads an extension. Extensions that hold a sequence or a map are read
 // element by element.
-func (d decoder) extension(v reflect.Value) error {
+func (d decoder) extension(p *plan, v reflect.Value) error {
 	code, data, err := d.ext()
 	if err != nil {
 		return err
 	}
 	switch code {
 	case codeTuple, codeSet, codeFrozenSet:
-		if isSequence(v) || isTuple(v) {
-			return d.nested(data, v)
+		if p.ordered || isSequence(p.t) {
+			outer := d.descend(data)
+			return d.ascend(outer, d.nested(p, v))
 		}
 	case codeTable:
-		return d.table(data, v)
+		return d.table(data, p, v)
 	case codeNDArray, codeMemoryView, codePyArray:
 		if v.Kind() == reflect.Slice || v.Kind() == reflect.Array {
 			return d.array(code, data, v)
 		}
 	case codeMap:
-		isUsersStruct := v.Kind() == reflect.Struct && !isOurs(v.Type())
-		if v.Kind() == reflect.Map || isUsersStruct {
-			return d.pairs(data, v)
-		}
-		if v.Type() == reflect.TypeFor[Map]() {
-			m, _, err := d.parser().pairList(data)
-			v.Set(reflect.ValueOf(m))
-			return err
+		if v.Kind() == reflect.Map || (v.Kind() == reflect.Struct && !isOurs(p.t)) {
+			outer := d.descend(data)
+			return d.ascend(outer, d.pairs(p, v))
 		}
 	}
+	return d.wholeExtension(code, data, v)
+}
+
+func (d decoder) wholeExtension(code int8, data []byte, v reflect.Value) error {
 	got, err := d.parser().extension(code, data)
-	if s, ok := got.(Scalar); ok && d.rules.Complete && isSequence(v) {
+	if s, ok := got.(Scalar); ok && d.rules.Complete && isSequence(v.Type()) {
 		err = checkRank(Array{DType: s.DType, Data: s.Data}, v.Type())
 	}
 	if err != nil {
@@ -250,10 +219,12 @@ func (d decoder) array(code int8, data []byte, v reflect.Value) error {
 	return assign(a, v)
 }
 
-func (d decoder) nested(data []byte, v reflect.Value) error {
-	in := decoder{newReader(data, d.depth), d.rules}
-	if k, err := in.kind(); err != nil || k != kindArray {
-		return faultf("an extension holds no array")
+// nested reads the array of a tuple or a set.
+func (d decoder) nested(p *plan, v reflect.Value) error {
+	if d.peek() != kindArray {
+		return errNoArray()
 	}
-	return errors.Join(in.sequence(v), in.end())
+	return p.decode(d, p, kindArray, v)
 }
+
+func errNoArray() error { return faultf("an extension holds no array") }

@@ -25,10 +25,15 @@
 //   - A number type whose MarshalJSON returns text is treated like ",string" if the text spells that same
 //     number. So 150 cents that marshal as "1.50" don't fit an int.
 //
+// # Speed
+//
+// Reflection makes a plan once for each type (plan.go), and values are then written and read by it, straight to and
+// from bytes. ToJSON and FromJSON convert in one pass. github.com/segmentio/asm checks long texts for UTF-8.
+//
 // # Concurrency
 //
-// Functions are safe for concurrent use. Between calls they keep only what reflection
-// told about a type.
+// Functions are safe for concurrent use. Between calls they keep only plans, time zones
+// and spare buffers.
 //
 // # Errors
 //

@@ -2,219 +2,194 @@ package values
 
 import (
 	"bytes"
-	"encoding/json"
-	"math/big"
 	"reflect"
+	"slices"
 	"sync"
-	"time"
 
-	"github.com/vmihailenco/msgpack/v5"
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
 
 // Encode encodes a value. A nil slice is an empty array and a nil map an empty
 // map; nil pointers and interfaces are nil. Functions, channels, cycles and what
 // is nested too deep are errors.
 func Encode(v any) ([]byte, error) {
-	e := encoder{buf: new(bytes.Buffer)}
-	if err := e.whole(v); err != nil {
-		return nil, err
+	first, more, err := EncodeParts(v)
+	if more == nil {
+		return first, err
 	}
-	return e.buf.Bytes(), nil
+	return bytes.Join(append([][]byte{first}, more...), nil), nil
 }
 
 // EncodeParts is Encode without a copy of large bytes and arrays. The encoding is first and
 // then each of more, which refer to the memory of v.
 func EncodeParts(v any) (first []byte, more [][]byte, err error) {
-	e, _ := spareEncoders.Get().(*encoder)
-	if e == nil {
-		e = &encoder{buf: new(bytes.Buffer), inParts: true}
+	e := spareEncoder()
+	e.inParts = true
+	if err := e.encode(v); err != nil {
+		return nil, nil, final(err)
 	}
-	switch err := e.whole(v); {
-	case err != nil:
-		return nil, nil, err
-	case len(e.parts) > 0:
-		return e.parts[0], append(e.parts[1:], e.buf.Bytes()), nil
-	case e.buf.Cap() > maxSpareBuffer:
-		return e.buf.Bytes(), nil, nil
+	parts := e.parts
+	last := e.finish()
+	if parts == nil {
+		return last, nil, nil
 	}
-	first = bytes.Clone(e.buf.Bytes())
-	e.buf.Reset()
-	spareEncoders.Put(e)
-	return first, nil, nil
+	return parts[0], append(parts[1:], last), nil
 }
-
-// spareEncoders are for EncodeParts, and have an empty buffer of at most maxSpareBuffer bytes.
-var spareEncoders sync.Pool //nolint:gochecknoglobals // memory alone
-
-const maxSpareBuffer = 4 << 10
 
 // minPart is the size from which EncodeParts doesn't copy bytes.
 const minPart = 32 << 10
 
-// An encoder writes msgpack. Writing to a buffer can't fail, so the errors of
-// the msgpack package are not looked at where only a buffer is written to.
+// An encoder writes msgpack. After an error it's of no further use.
 type encoder struct {
-	buf   *bytes.Buffer
-	out   *msgpack.Encoder
-	depth int
-	hid   bool // it has written an opaque value
+	buf     []byte
+	depth   int
+	hid     bool        // it has written an opaque value
+	scratch []byte      // for a string of JSON that has escapes
+	members []textEntry // of the maps that stringMap is in, the innermost map's last
 
 	inParts bool
 	parts   [][]byte // what comes before buf
 }
 
-func newEncoder(buf *bytes.Buffer, depth int) *encoder {
-	return &encoder{buf: buf, out: msgpack.NewEncoder(buf), depth: depth}
+var spareEncoders = sync.Pool{New: func() any { return new(encoder) }} //nolint:gochecknoglobals // memory alone
+
+func spareEncoder() *encoder {
+	e, _ := spareEncoders.Get().(*encoder)
+	return e
 }
 
-func (e *encoder) whole(v any) error {
-	e.out = msgpack.GetEncoder()
-	defer msgpack.PutEncoder(e.out)
-	e.out.Reset(e.buf)
-	if err := e.encode(v); err != nil {
-		return final(err)
+// finish returns what the buffer holds, and gives the encoder back.
+func (e *encoder) finish() []byte {
+	out, spare := detach(e.buf)
+	if spare != nil { // Its other buffers are small too.
+		*e = encoder{buf: spare, scratch: e.scratch, members: e.members}
+		spareEncoders.Put(e)
 	}
-	return nil
+	return out
+}
+
+// maxSpareBuffer is the size up to which a buffer is used again.
+const maxSpareBuffer = 1 << 20
+
+// detach returns a buffer's content for a caller to keep, and an empty buffer for the next value. The content has room
+// for the line end that follows a text of JSON. A large buffer is given away itself, and spare is nil then.
+func detach(buf []byte) (content, spare []byte) {
+	if cap(buf) > maxSpareBuffer {
+		return buf, nil
+	}
+	return bytes.Clone(append(buf, 0))[:len(buf)], buf[:0]
 }
 
 // raw writes bytes as they are.
 func (e *encoder) raw(data []byte) {
 	if !e.inParts || len(data) < minPart {
-		e.buf.Write(data)
+		e.buf = append(e.buf, data...)
 		return
 	}
-	e.parts = append(e.parts, e.buf.Bytes(), data)
-	*e.buf = bytes.Buffer{}
+	e.parts = append(e.parts, bytes.Clone(e.buf), data)
+	e.buf = e.buf[:0]
 }
 
+// encoded is a value in msgpack, which is written as it is.
+type encoded []byte
+
+// encode writes a value by the plan of its type. The types that decoding into any gives need no look-up.
 func (e *encoder) encode(v any) error {
 	switch v := v.(type) {
 	case nil:
-		return e.out.EncodeNil()
+		e.buf = append(e.buf, msgpcode.Nil)
 	case bool:
-		return e.out.EncodeBool(v)
+		e.buf = appendBool(e.buf, v)
+	case int:
+		e.buf = appendInt(e.buf, int64(v))
+	case int64:
+		e.buf = appendInt(e.buf, v)
+	case float64:
+		e.buf = appendFloat64(e.buf, v)
+	case encoded:
+		e.buf = append(e.buf, v...)
+	case plainJSON:
+		s := jsonScanner{encoder: e, text: v, plain: true}
+		return s.document()
 	case string:
 		return e.string(v)
-	case int:
-		return e.out.EncodeInt(int64(v))
-	case int64:
-		return e.out.EncodeInt(v)
-	case float64:
-		return e.out.EncodeFloat64(v)
-	case []byte:
-		return e.bytes(v)
+	case quoted:
+		return e.quoted(v)
 	case map[string]any:
 		return e.stringMap(v)
 	case []any:
 		return e.list(v)
-	case []string, []int, []int64, []float32, []float64:
-		return e.plainSlice(v)
-	case quoted:
-		return e.quoted(v)
+	default:
+		p := planOf(reflect.TypeOf(v))
+		return p.encode(e, p, reflect.ValueOf(v))
 	}
-	if done, err := e.leaf(v); done {
-		return err
-	}
-	return e.reflected(reflect.ValueOf(v))
+	return nil
 }
 
-// leaf encodes the types that aren't what their kind says. It reports false if v has no such type.
-func (e *encoder) leaf(v any) (done bool, err error) {
-	switch v := v.(type) {
-	case time.Time:
-		return true, e.textual(codeDateTime)(formatTime(v))
-	case NaiveTime:
-		return true, e.textual(codeDateTime)(formatNaive(v))
-	case Date:
-		return true, e.textual(codeDate)(v.String(), checkYear(v.Year))
-	case Clock:
-		return true, e.ext(codeClock, []byte(v.String()))
-	case time.Duration:
-		return true, e.ext(codeDuration, durationBytes(v))
-	case Decimal:
-		return true, e.textual(codeDecimal)(string(v), checkDecimal(string(v)))
-	case UUID:
-		return true, e.ext(codeUUID, v[:])
-	case *big.Int:
-		return true, e.bigInt(v)
-	case big.Int:
-		return true, e.bigInt(&v)
-	case Ext:
-		return true, e.ext(v.Code, v.Data)
-	case json.Number:
-		return true, e.number(v)
-	case json.RawMessage:
-		return true, e.json(v)
+// encoderFor chooses how a type is written.
+func encoderFor(p *plan) encodeFunc {
+	switch {
+	case p.leaf:
+		return leafEncoder(p.t)
+	case p.write != byKind:
+		return (*encoder).formed
+	case p.t == reflect.TypeFor[map[string]any]():
+		return encodeAs((*encoder).stringMap)
+	case p.t == reflect.TypeFor[[]float64]():
+		return encodeAs((*encoder).floats)
 	}
-	return e.container(v)
+	return kindEncoder(p.t)
 }
 
-// container encodes our own container types. It reports false if v has no such type.
-func (e *encoder) container(v any) (done bool, err error) {
-	switch v := v.(type) {
-	case Tuple:
-		return true, e.nested(codeTuple, func(e *encoder) error { return e.list(v) })
-	case Set:
-		return true, e.nested(codeSet, func(e *encoder) error { return e.set(v) })
-	case FrozenSet:
-		return true, e.nested(codeFrozenSet, func(e *encoder) error { return e.set(v) })
-	case ByteArray:
-		return true, e.ext(codeByteArray, v)
-	case Map:
-		return true, e.orderedMap(v)
-	case Array:
-		return true, e.array(v)
-	case Scalar:
-		return true, e.scalar(v)
-	case Arrow:
-		return true, e.arrow(v)
-	case Table:
-		return true, e.table(v)
-	case Marker:
-		return true, e.marker(v)
-	}
-	return false, nil
-}
-
-func (e *encoder) reflected(v reflect.Value) error {
-	if v.Kind() == reflect.Pointer && v.IsNil() {
-		return e.out.EncodeNil()
-	}
-	if t := v.Type(); t.PkgPath() != "" || t.Kind() == reflect.Struct || t.Kind() == reflect.Pointer {
-		if f := formOf(t).write; f != byKind {
-			return e.formed(f, v)
+// kindEncoder writes a type by its kind alone.
+func kindEncoder(t reflect.Type) encodeFunc {
+	switch t.Kind() { //nolint:exhaustive // the others are scalars, or errors
+	case reflect.String:
+		return func(e *encoder, _ *plan, v reflect.Value) error { return e.string(v.String()) }
+	case reflect.Interface:
+		return func(e *encoder, _ *plan, v reflect.Value) error { return e.encode(v.Interface()) }
+	case reflect.Pointer:
+		return (*encoder).pointer
+	case reflect.Slice, reflect.Array:
+		if t.Elem().Kind() == reflect.Uint8 {
+			return func(e *encoder, _ *plan, v reflect.Value) error { return e.bytes(bytesOf(v)) }
 		}
+		return (*encoder).sequence
+	case reflect.Map:
+		return (*encoder).mapping
+	case reflect.Struct:
+		return (*encoder).structure
 	}
-	return e.kind(v)
+	return (*encoder).numeric
 }
 
-// kind encodes by kind alone.
-func (e *encoder) kind(v reflect.Value) error {
+// encodeAs makes an encodeFunc for the type T.
+func encodeAs[T any](write func(*encoder, T) error) encodeFunc {
+	return func(e *encoder, _ *plan, v reflect.Value) error {
+		value, _ := reflect.TypeAssert[T](v)
+		return write(e, value)
+	}
+}
+
+// numeric writes a number or a bool.
+func (e *encoder) numeric(_ *plan, v reflect.Value) error {
 	switch v.Kind() { //nolint:exhaustive // the others are errors
 	case reflect.Bool:
-		return e.out.EncodeBool(v.Bool())
+		e.buf = appendBool(e.buf, v.Bool())
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		return e.out.EncodeInt(v.Int())
+		e.buf = appendInt(e.buf, v.Int())
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr:
-		return e.out.EncodeUint(v.Uint())
+		e.buf = appendUint(e.buf, v.Uint())
 	case reflect.Float32:
-		return e.out.EncodeFloat32(float32(v.Float()))
+		e.buf = appendFloat32(e.buf, float32(v.Float()))
 	case reflect.Float64:
-		return e.out.EncodeFloat64(v.Float())
+		e.buf = appendFloat64(e.buf, v.Float())
 	case reflect.Complex64, reflect.Complex128:
 		return e.complex(v.Complex())
-	case reflect.String:
-		return e.string(v.String())
-	case reflect.Pointer, reflect.Interface:
-		return e.pointer(v)
-	case reflect.Slice, reflect.Array:
-		return e.slice(v)
-	case reflect.Map:
-		return e.reflectedMap(v)
-	case reflect.Struct:
-		return e.structure(v)
+	default:
+		return faultf("%s can't be encoded", v.Type())
 	}
-	return faultf("%s can't be encoded", v.Type())
+	return nil
 }
 
 func (e *encoder) enter() error {
@@ -227,34 +202,32 @@ func (e *encoder) enter() error {
 
 func (e *encoder) leave() { e.depth-- }
 
+// enterArray begins an array of n values. Unless it fails, leave must follow.
+func (e *encoder) enterArray(n int) error {
+	e.buf = appendArrayLen(e.buf, n)
+	return e.enter()
+}
+
 // pointer counts as a container, because a chain of pointers may be a circle.
-func (e *encoder) pointer(v reflect.Value) error {
+func (e *encoder) pointer(p *plan, v reflect.Value) error {
 	if v.IsNil() {
-		return e.out.EncodeNil()
+		return e.encode(nil)
 	}
 	if err := e.enter(); err != nil {
 		return err
 	}
 	defer e.leave()
-	v = v.Elem()
-	if v.Kind() != reflect.Struct {
-		return e.encode(v.Interface())
-	}
-	if f := formOf(v.Type()); f.leaf || f.write != byKind {
-		return e.encode(v.Interface())
-	}
-	return e.structure(v)
+	elem := p.elem.plan()
+	return elem.encode(e, elem, v.Elem())
 }
 
 func (e *encoder) list(items []any) error {
-	if err := e.enter(); err != nil {
+	if err := e.enterArray(len(items)); err != nil {
 		return err
 	}
 	defer e.leave()
-	if err := e.out.EncodeArrayLen(len(items)); err != nil {
-		return err
-	}
 	for i, item := range items {
+		e.buf = withRoom(e.buf)
 		if err := e.encode(item); err != nil {
 			return atIndex(err, i)
 		}
@@ -262,35 +235,32 @@ func (e *encoder) list(items []any) error {
 	return nil
 }
 
-func (e *encoder) slice(v reflect.Value) error {
-	if v.Type().Elem().Kind() == reflect.Uint8 {
-		return e.bytes(bytesOf(v))
-	}
-	if plain := reflect.SliceOf(v.Type().Elem()); v.Kind() == reflect.Slice && v.Type() != plain && isPlainNumber(plain.Elem()) {
-		return e.encode(v.Convert(plain).Interface())
-	}
-	if err := e.enter(); err != nil {
+func (e *encoder) sequence(p *plan, v reflect.Value) error {
+	n, elem := v.Len(), p.elem.plan()
+	if err := e.enterArray(n); err != nil {
 		return err
 	}
 	defer e.leave()
-	if err := e.out.EncodeArrayLen(v.Len()); err != nil {
-		return err
-	}
-	element := e.element(v.Type().Elem())
-	for i := range v.Len() {
-		if err := element(v.Index(i)); err != nil {
+	for i := range n {
+		e.buf = withRoom(e.buf)
+		if err := elem.encode(e, elem, v.Index(i)); err != nil {
 			return atIndex(err, i)
 		}
 	}
 	return nil
 }
 
-// element writes elements of one type. It writes numbers without a detour.
-func (e *encoder) element(t reflect.Type) func(reflect.Value) error {
-	if t.PkgPath() == "" && t.Kind() <= reflect.Float64 {
-		return e.kind
+func (e *encoder) floats(items []float64) error {
+	if err := e.enterArray(len(items)); err != nil {
+		return err
 	}
-	return func(v reflect.Value) error { return e.encode(v.Interface()) }
+	defer e.leave()
+	b := slices.Grow(e.buf, widest*len(items))
+	for _, f := range items {
+		b = appendFloat64(b, f)
+	}
+	e.buf = b
+	return nil
 }
 
 func bytesOf(v reflect.Value) []byte {

@@ -33,8 +33,8 @@ func faultf(format string, args ...any) error {
 
 // isMissing reports whether the value itself, not a value inside it, is NaT.
 func isMissing(err error) bool {
-	var f *fault
-	return errors.As(err, &f) && f.missing && f.path == ""
+	f, ok := errors.AsType[*fault](err)
+	return ok && f.missing && f.path == ""
 }
 
 // within says that err, if any, happened inside the field or entry named key.

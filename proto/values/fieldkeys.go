@@ -31,32 +31,34 @@ func keyIn[V any](entries map[string]V, f field) (string, bool) {
 	return f.name, false
 }
 
-// formByNames returns the form of a struct in which one field's name in Python is another field's key, with the names
+// planByNames returns the plan of a struct in which one field's name in Python is another field's key, with the names
 // as its keys. It's nil for any other struct.
-func formByNames(form *typeForm) *typeForm {
-	if !slices.ContainsFunc(form.fields, func(f field) bool { return f.pythonName != "" }) {
+func planByNames(p *plan) *plan {
+	if !slices.ContainsFunc(p.fields, func(f field) bool { return f.pythonName != "" }) {
 		return nil
 	}
-	named := &typeForm{layout: form.layout, fields: slices.Clone(form.fields)}
-	for i, f := range named.fields {
-		named.fields[i].name, named.fields[i].aliases = f.pythonName, nil
+	fields := slices.Clone(p.fields)
+	for i, f := range fields {
+		fields[i].name, fields[i].key, fields[i].aliases = f.pythonName, encodedName(f.pythonName), nil
 	}
+	named := &plan{t: p.t, layout: p.layout}
+	named.setFields(fields)
 	return named
 }
 
-// formFor returns the form by which the worker reads entries: by Python's names if all keys are such names, and one of
+// planFor returns the plan by which the worker reads entries: by Python's names if all keys are such names, and one of
 // them is no field's own key.
-func formFor[V any](entries map[string]V, form *typeForm) *typeForm {
-	if form.byNames == nil {
-		return form
+func planFor[V any](entries map[string]V, p *plan) *plan {
+	if p.byNames == nil {
+		return p
 	}
-	chosen := form
+	chosen := p
 	for key := range entries {
-		if exactField(form.byNames.fields, key) < 0 {
-			return form
+		if exactField(p.byNames.fields, key) < 0 {
+			return p
 		}
-		if !slices.ContainsFunc(form.fields, func(f field) bool { return f.name == key }) {
-			chosen = form.byNames
+		if !slices.ContainsFunc(p.fields, func(f field) bool { return f.name == key }) {
+			chosen = p.byNames
 		}
 	}
 	return chosen

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // maxEmbedding ends the embedding of a type in itself.
@@ -20,35 +21,31 @@ type Field struct {
 // FieldsOf lists the fields of a struct type in order, for example to describe it in a schema.
 func FieldsOf(t reflect.Type) []Field {
 	var out []Field
-	for _, f := range fieldsOf(t) {
-		out = append(out, Field{Name: f.name, Type: t.FieldByIndex(f.index).Type, Required: f.required(t)})
+	for _, f := range planOf(t).fields {
+		out = append(out, Field{Name: f.name, Type: f.of.t, Required: f.required})
 	}
 	return out
 }
 
 // A field is a Field with what encoding and decoding need.
 type field struct {
-	name       string
-	index      []int
-	omitEmpty  bool
-	omitZero   bool
-	quoted     bool     // a number or bool that travels as text
-	image      bool     // an image.Image travels as its pixels
-	array      bool     // slices of numbers that travel as an ndarray
-	tagged     bool     // a tag gives the name
-	needed     bool     // it's required, even as a pointer or an interface
-	aliases    []string // other keys from which it's read, the preferred one first
-	pythonName string   // set in a struct in which it may be another field's key
-	constant   string   // what travels for the zero value; empty: that value itself
-}
-
-// required reports whether the field is an argument that must be given.
-func (f field) required(t reflect.Type) bool {
-	if f.needed {
-		return true
-	}
-	kind := t.FieldByIndex(f.index).Type.Kind()
-	return !f.omitEmpty && !f.omitZero && kind != reflect.Pointer && kind != reflect.Interface
+	name          string
+	key           []byte // name in msgpack; nil: it isn't UTF-8
+	index         []int
+	of            *lazyPlan
+	omitEmpty     bool
+	omitZero      bool
+	quoted        bool     // a number or bool that travels as text
+	image         bool     // an image.Image travels as its pixels
+	array         bool     // slices of numbers that travel as an ndarray
+	hasForm       bool     // it has a constant, or one of the three forms above
+	tagged        bool     // a tag gives the name
+	required      bool     // it's an argument that must be given
+	behindPointer bool     // it's a field of an embedded pointer
+	showsAbsence  bool     // its zero value, or an embedded pointer's, can't be taken for a value
+	aliases       []string // other keys from which it's read, the preferred one first
+	pythonName    string   // set in a struct in which it may be another field's key
+	constant      string   // what travels for the zero value; empty: that value itself
 }
 
 // fieldsOf lists a struct's fields in order. If two fields have the same name, the less deeply
@@ -56,6 +53,8 @@ func (f field) required(t reflect.Type) bool {
 func fieldsOf(t reflect.Type) []field {
 	var out []field
 	collect(t, nil, func(f field) {
+		f.behindPointer = isBehindPointer(t, f.index)
+		f.showsAbsence = f.behindPointer || showsAbsence(f.of.t)
 		i := slices.IndexFunc(out, func(o field) bool { return o.name == f.name })
 		switch {
 		case i < 0:
@@ -65,6 +64,15 @@ func fieldsOf(t reflect.Type) []field {
 		}
 	})
 	return out
+}
+
+func isBehindPointer(t reflect.Type, index []int) bool {
+	for _, i := range index[:len(index)-1] {
+		if t = t.Field(i).Type; t.Kind() == reflect.Pointer {
+			return true
+		}
+	}
+	return false
 }
 
 func collect(t reflect.Type, parent []int, add func(field)) {
@@ -92,13 +100,24 @@ func newField(sf reflect.StructField, index []int, name string, options []string
 	f := field{
 		name: name, index: index, tagged: name != "" || marks.Has("key"),
 		omitEmpty: has("omitempty"), omitZero: has("omitzero"), quoted: has("string") && isQuotable(sf.Type),
-		needed: marks.Has("required"), constant: marks.Get("const"), array: marks.Has("array"), aliases: marks["alias"],
+		of: &lazyPlan{t: sf.Type}, constant: marks.Get("const"), array: marks.Has("array"), aliases: marks["alias"],
 		image: marks.Has("image"), pythonName: marks.Get("name"),
 	}
 	if !f.tagged {
 		f.name = sf.Name
 	}
+	f.key = encodedName(f.name)
+	f.hasForm = f.constant != "" || f.image || f.array || f.quoted
+	mayBeNil := sf.Type.Kind() == reflect.Pointer || sf.Type.Kind() == reflect.Interface
+	f.required = marks.Has("required") || (!f.omitEmpty && !f.omitZero && !mayBeNil)
 	return f
+}
+
+func encodedName(name string) []byte {
+	if !utf8.ValidString(name) {
+		return nil
+	}
+	return appendStr(nil, name)
 }
 
 // embedded is the struct whose fields count as the outer struct's. A pointer is
@@ -141,12 +160,4 @@ func exactField(fields []field, name string) int {
 		return i
 	}
 	return slices.IndexFunc(fields, func(f field) bool { return slices.Contains(f.aliases, name) })
-}
-
-// findField looks for a name: exactly, else without regard to case.
-func findField(fields []field, name string) int {
-	if i := exactField(fields, name); i >= 0 {
-		return i
-	}
-	return slices.IndexFunc(fields, func(f field) bool { return strings.EqualFold(f.name, name) })
 }

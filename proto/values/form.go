@@ -1,12 +1,10 @@
 package values
 
 import (
-	"bytes"
 	"encoding"
 	"encoding/json"
 	"reflect"
 	"sync"
-	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 )
@@ -23,39 +21,6 @@ const (
 	byError               // an error's text
 	isHidden              // as an empty map: all that it holds is unexported
 )
-
-// typeForm is what reflection tells about a type.
-type typeForm struct {
-	layout      // of a struct
-	write, read form
-	leaf        bool        // it's one of the types that this package writes
-	enums       bool        // it is an enum, or can hold one
-	fields      []field     // of a struct
-	byNames     *typeForm   // see formByNames
-	warned      atomic.Bool // the log has said that the type is hidden
-}
-
-// Finding out a type's form takes longer than encoding a small value.
-var forms sync.Map //nolint:gochecknoglobals // a cache from reflect.Type to *typeForm, as encoding/json has
-
-func formOf(t reflect.Type) *typeForm {
-	if f, ok := forms.Load(t); ok {
-		if f, ok := f.(*typeForm); ok {
-			return f
-		}
-	}
-	f := &typeForm{write: formWritten(t), read: formRead(t), leaf: isLeaf(t), enums: holdsEnums(t, map[reflect.Type]bool{})}
-	if t.Kind() == reflect.Struct {
-		f.fields, f.layout = fieldsOf(t), structLayout(t)
-		f.byNames = formByNames(f)
-	}
-	// Goroutines that meet a type at once must share one form, or each would warn of it.
-	first, _ := forms.LoadOrStore(t, f)
-	if first, ok := first.(*typeForm); ok {
-		return first
-	}
-	return f
-}
 
 // formWritten returns the form in which a type is written. As in encoding/json, MarshalJSON comes
 // before MarshalText, and both come before the kind. One rule is this package's own. A struct whose
@@ -113,15 +78,8 @@ func formRead(t reflect.Type) form {
 	return byKind
 }
 
-// isLeaf reports whether this package writes a type itself. No such type is large, so isLeaf rejects
-// large types at once, and doesn't make a huge array to find out.
-func isLeaf(t reflect.Type) bool {
-	if t.Size() > 256 {
-		return false
-	}
-	done, _ := newEncoder(new(bytes.Buffer), 0).leaf(reflect.Zero(t).Interface())
-	return done
-}
+// isLeaf reports whether this package writes a type itself.
+func isLeaf(t reflect.Type) bool { return leafEncoder(t) != nil }
 
 // isOpen reports whether t is a struct whose exported fields are all that it holds. A struct that only
 // embeds a closed type counts as that type under another name.
@@ -182,5 +140,5 @@ func ReadsItself(t reflect.Type) bool { return readsItself(t) }
 
 func readsItself(t reflect.Type) bool {
 	mayHaveMethods := t.PkgPath() != "" || t.Kind() == reflect.Struct
-	return mayHaveMethods && formOf(t).read != byKind
+	return mayHaveMethods && planOf(t).read != byKind
 }

@@ -1,299 +1,195 @@
 package values
 
 import (
-	"bytes"
-	"encoding/base64"
-	"encoding/binary"
-	"encoding/json"
-	"errors"
-	"io"
-	"math"
-	"slices"
-	"strconv"
-	"strings"
-	"time"
+	"fmt"
+	"unicode/utf8"
+
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
 
 // FromJSON encodes JSON, exactly one value. Objects with one key like "$bytes"
 // name a type that JSON hasn't; proto/VALUES.md lists them. An object that isn't a well-formed
 // tag, such as {"$set": {"a": 1}}, is a map.
 func FromJSON(text []byte) ([]byte, error) {
-	v, err := parseJSON(text)
-	if err != nil {
+	e := spareEncoder()
+	s := jsonScanner{encoder: e, text: text}
+	if err := s.document(); err != nil {
 		return nil, final(err)
 	}
-	return Encode(v)
+	return e.finish(), nil
 }
 
-func parseJSON(text []byte) (any, error) { return jsonParser{}.parse(text) }
+// A jsonScanner checks JSON and writes it as msgpack, in one pass.
+type jsonScanner struct {
+	*encoder
 
-// parsePlainJSON reads {"$bytes": …} and its like as any other object.
-func parsePlainJSON(text []byte) (any, error) { return jsonParser{plain: true}.parse(text) }
-
-func (p jsonParser) parse(text []byte) (any, error) {
-	p.in = tokensOf(text)
-	v, err := p.value(0)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := p.in.Token(); !errors.Is(err, io.EOF) {
-		return nil, faultf("something follows after the JSON value, at byte %d", p.in.InputOffset())
-	}
-	return v, nil
-}
-
-// A jsonParser reads JSON token by token, so that objects keep their order.
-type jsonParser struct {
-	in    jsonTokens
+	text  []byte
+	at    int
 	plain bool // names of types mean nothing
 }
 
-func (p jsonParser) value(depth int) (any, error) {
-	token, err := p.token()
+func (s *jsonScanner) document() error {
+	inParts := s.inParts
+	s.inParts = false // Heads are set after their content.
+	if err := s.value(); err != nil {
+		return err
+	}
+	s.inParts = inParts
+	if s.skipSpace(); s.at < len(s.text) {
+		return faultf("something follows after the JSON value, at byte %d", s.at)
+	}
+	return nil
+}
+
+// peek returns the next byte, or zero at the end.
+func (s *jsonScanner) peek() byte {
+	if s.at < len(s.text) {
+		return s.text[s.at]
+	}
+	return 0
+}
+
+// accept reads the next byte if that is c.
+func (s *jsonScanner) accept(c byte) bool {
+	if s.peek() != c {
+		return false
+	}
+	s.at++
+	return true
+}
+
+// skipSpace returns the byte that follows the space, or zero at the end.
+func (s *jsonScanner) skipSpace() byte {
+	for ; s.at < len(s.text); s.at++ {
+		if c := s.text[s.at]; c > ' ' || (c != ' ' && c != '\n' && c != '\t' && c != '\r') {
+			return c
+		}
+	}
+	return 0
+}
+
+// unexpected refuses the next byte, in the words of encoding/json.
+func (s *jsonScanner) unexpected(where string) error {
+	if s.at >= len(s.text) {
+		return faultf("the JSON ends too soon")
+	}
+	c, _ := utf8.DecodeRune(s.text[s.at:])
+	return faultf("byte %d: invalid character %q %s", s.at, c, where)
+}
+
+func (s *jsonScanner) value() error {
+	switch c := s.skipSpace(); {
+	case c == '"':
+		content, err := s.string()
+		s.buf = appendStr(s.buf, content)
+		return err
+	case isDigit(c), c == '-':
+		return s.number()
+	case c == '{':
+		return s.object()
+	case c == '[':
+		return s.array()
+	case c == 't':
+		return s.literal("true", msgpcode.True)
+	case c == 'f':
+		return s.literal("false", msgpcode.False)
+	case c == 'n':
+		return s.literal("null", msgpcode.Nil)
+	}
+	return s.unexpected("looking for beginning of value")
+}
+
+func (s *jsonScanner) literal(word string, code byte) error {
+	for i := range len(word) {
+		if !s.accept(word[i]) {
+			return s.unexpected(fmt.Sprintf("in literal %s (expecting %q)", word, word[i]))
+		}
+	}
+	s.buf = append(s.buf, code)
+	return nil
+}
+
+// open reads a container's first byte, and reserves a byte for its head. It returns where that is.
+func (s *jsonScanner) open() (start int, err error) {
+	if s.depth >= MaxDepth {
+		return 0, errTooDeep()
+	}
+	s.depth++
+	s.at++
+	s.buf = append(s.buf, 0)
+	return len(s.buf) - 1, nil
+}
+
+// more reads what follows n items of a container, and reports whether that is another item. At the byte last it
+// leaves the container.
+func (s *jsonScanner) more(n int, last byte, where string) (bool, error) {
+	switch c := s.skipSpace(); {
+	case c == last:
+		s.at++
+		s.leave()
+		return false, nil
+	case n > 0 && !s.accept(','):
+		return false, s.unexpected(where)
+	}
+	s.buf = withRoom(s.buf)
+	return true, nil
+}
+
+func (s *jsonScanner) array() error {
+	start, err := s.open()
+	for n := 0; err == nil; n++ {
+		var more bool
+		if more, err = s.more(n, ']', "after array element"); more {
+			err = atIndex(s.value(), n)
+		} else if err == nil {
+			var head [maxHead]byte
+			s.buf = setHead(s.buf, start, 1, appendArrayLen(head[:0], n))
+			return nil
+		}
+	}
+	return err
+}
+
+func (s *jsonScanner) object() error {
+	start, err := s.open()
+	for n := 0; err == nil; n++ {
+		var more bool
+		if more, err = s.more(n, '}', "after object key:value pair"); more {
+			err = s.member()
+		} else if err == nil {
+			return s.closeObject(start, n)
+		}
+	}
+	return err
+}
+
+func (s *jsonScanner) member() error {
+	if s.skipSpace() != '"' {
+		return s.unexpected("looking for beginning of object key string")
+	}
+	key, err := s.string()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if depth >= MaxDepth {
-		if _, deeper := token.(json.Delim); deeper {
-			return nil, faultf("nested deeper than %d", MaxDepth)
-		}
+	s.buf = appendStr(s.buf, key)
+	end := len(s.buf)
+	if s.skipSpace(); s.accept(':') {
+		err = s.value()
+	} else {
+		err = s.unexpected("after object key")
 	}
-	switch token := token.(type) {
-	case json.Delim:
-		if token == '[' {
-			return p.list(depth)
-		}
-		return p.object(depth)
-	case json.Number:
-		return parseNumber(string(token))
+	if err != nil {
+		return within(err, string(s.buf[end-len(key):end]))
 	}
-	return token, nil
+	return nil
 }
 
-func (p jsonParser) token() (json.Token, error) {
-	token, err := p.in.Token()
-	switch {
-	case errors.Is(err, io.EOF):
-		return nil, faultf("the JSON ends too soon")
-	case err != nil:
-		return nil, faultf("byte %d: %v", p.in.InputOffset(), err)
-	}
-	return token, nil
-}
-
-func (p jsonParser) list(depth int) (any, error) {
-	out := []any{}
-	for p.in.More() {
-		v, err := p.value(depth + 1)
-		if err != nil {
-			return nil, atIndex(err, len(out))
-		}
-		out = append(out, v)
-	}
-	_, err := p.token()
-	return out, err
-}
-
-func (p jsonParser) object(depth int) (any, error) {
-	out := Map{}
-	for p.in.More() {
-		token, err := p.token()
-		if err != nil {
-			return nil, err
-		}
-		key, _ := token.(string)
-		v, err := p.value(depth + 1)
-		if err != nil {
-			return nil, within(err, key)
-		}
-		out = append(out, Entry{key, v})
-	}
-	if _, err := p.token(); err != nil {
-		return nil, err
-	}
-	if p.plain {
-		return out, nil
-	}
-	return tagged(out)
-}
-
-// tagged turns {"$uuid": …} into what it names; other objects stay.
-func tagged(m Map) (any, error) {
-	if len(m) != 1 {
-		return m, nil
-	}
-	tag, _ := m[0].Key.(string)
-	if !strings.HasPrefix(tag, "$") {
-		return m, nil
-	}
-	read, known := tags()[tag]
-	if !known {
-		return m, nil
-	}
-	v, err := read(m[0].Value)
-	switch {
-	case err == nil:
-		return v, nil
-	case isDamagedTag(tag, m[0].Value):
-		return nil, within(faultf("%q expects %v", tag, err), tag)
-	}
-	return m, nil
-}
-
-// isDamagedTag reports whether a value that a tag's reader has refused is still meant as that tag,
-// such as base64 that was cut. Its sender gets an error instead of a map.
-func isDamagedTag(tag string, v any) bool {
-	switch v := v.(type) {
-	case string:
-		return tag == "$bytes" || tag == "$uuid"
-	case int64, uint64, float64:
-		return tag == "$bytes" || tag == "$timedelta"
-	case Map:
-		return tag == "$array" && slices.ContainsFunc(v, func(e Entry) bool { return e.Key == "dtype" })
-	case []any:
-		return tag == "$map" && !slices.ContainsFunc(v, func(item any) bool {
-			_, isList := item.([]any)
-			return !isList
-		})
-	}
-	return false
-}
-
-// Errors of the readers below end the sentence `"$uuid" expects …`.
-func tags() map[string]func(any) (any, error) {
-	return map[string]func(any) (any, error){
-		"$bytes":     func(v any) (any, error) { return fromBase64(v) },
-		"$datetime":  text("a datetime like 2024-02-29T12:30:00Z", parseTime),
-		"$date":      text("a date like 2024-02-29", parseDate),
-		"$time":      text("a time like 12:30:00", parseClock),
-		"$timedelta": fromSeconds,
-		"$decimal":   text("a decimal in quotes", func(s string) (Decimal, error) { return Decimal(s), checkDecimal(s) }),
-		"$uuid":      text("a uuid", parseUUID),
-		"$tuple":     items(func(l []any) any { return Tuple(l) }),
-		"$set":       items(func(l []any) any { return Set(l) }),
-		"$frozenset": items(func(l []any) any { return FrozenSet(l) }),
-		"$complex":   fromComplex,
-		"$float":     text(`"NaN", "Infinity" or "-Infinity"`, func(s string) (float64, error) { return strconv.ParseFloat(s, 64) }),
-		"$array":     fromArray,
-		"$arrow":     fromArrow,
-		"$map":       fromPairs,
-		"$ext":       fromExt,
-	}
-}
-
-func text[T any](want string, parse func(string) (T, error)) func(any) (any, error) {
-	return func(v any) (any, error) {
-		s, ok := v.(string)
-		out, err := parse(s)
-		if !ok || err != nil {
-			return nil, errors.New(want)
-		}
-		return out, nil
-	}
-}
-
-func items(wrap func([]any) any) func(any) (any, error) {
-	return func(v any) (any, error) {
-		list, ok := v.([]any)
-		if !ok {
-			return nil, errors.New("an array")
-		}
-		return wrap(list), nil
-	}
-}
-
-func parseUUID(s string) (UUID, error) {
-	var u UUID
-	err := u.UnmarshalText([]byte(s))
-	return u, err
-}
-
-func fromBase64(v any) ([]byte, error) {
-	s, ok := v.(string)
-	b, err := base64.StdEncoding.DecodeString(s)
-	if !ok || err != nil {
-		return nil, errors.New("base64 in quotes")
-	}
-	return b, nil
-}
-
-func fromSeconds(v any) (any, error) {
-	var seconds float64
-	if v == nil || assignTo(v, &seconds) != nil || math.IsNaN(seconds) || math.Abs(seconds) > math.MaxInt64/float64(time.Second)-1 {
-		return nil, errors.New("a number of seconds, at most 292 years")
-	}
-	return time.Duration(math.Round(seconds * float64(time.Second))), nil
-}
-
-func fromComplex(v any) (any, error) {
-	var parts [2]float64
-	list, _ := v.([]any)
-	if v == nil || slices.Contains(list, nil) || assignTo(v, &parts) != nil {
-		return nil, errors.New("[real, imag]")
-	}
-	return complex(parts[0], parts[1]), nil
-}
-
-func fromArray(v any) (any, error) {
-	m, _ := v.(Map)
-	entry := func(key string) any {
-		if i := slices.IndexFunc(m, func(e Entry) bool { return e.Key == key }); i >= 0 {
-			return m[i].Value
-		}
+// closeObject sets the head of the map at start, which has n entries.
+func (s *jsonScanner) closeObject(start, n int) error {
+	var head [maxHead]byte
+	s.buf = setHead(s.buf, start, 1, appendMapLen(head[:0], n))
+	if n != 1 || s.plain {
 		return nil
 	}
-	var a Array
-	data, err := fromBase64(entry("data"))
-	if assignTo(entry("dtype"), &a.DType) != nil || assignTo(entry("shape"), &a.Shape) != nil || err != nil {
-		return nil, errors.New(`{"dtype": "<f8", "shape": [2], "data": base64}`)
-	}
-	a.Data = data
-	if _, err := a.check(); err != nil {
-		return nil, err
-	}
-	return a, nil
-}
-
-func fromArrow(v any) (any, error) {
-	b, err := fromBase64(v)
-	if err != nil || !beginsArrowStream(b) {
-		return nil, errors.New("an Arrow IPC stream in base64")
-	}
-	return Arrow{IPC: b}, nil
-}
-
-// beginsArrowStream tells an IPC stream from a word that happens to be base64. A stream begins with
-// the length of its first message, which since Arrow 0.15 follows four bytes of 0xff.
-func beginsArrowStream(b []byte) bool {
-	b = bytes.TrimPrefix(b, []byte{0xff, 0xff, 0xff, 0xff})
-	return len(b) > 4 && int64(binary.LittleEndian.Uint32(b)) <= int64(len(b)-4)
-}
-
-func fromPairs(v any) (any, error) {
-	list, ok := v.([]any)
-	if !ok {
-		return nil, errors.New("an array of [key, value]")
-	}
-	m := make(Map, 0, len(list))
-	for _, item := range list {
-		pair, ok := item.([]any)
-		if !ok || len(pair) != 2 {
-			return nil, errors.New("an array of [key, value]")
-		}
-		m = append(m, Entry{pair[0], pair[1]})
-	}
-	return m, nil
-}
-
-func fromExt(v any) (any, error) {
-	list, _ := v.([]any)
-	if len(list) != 2 {
-		return nil, errors.New("[code, base64]")
-	}
-	var code int8
-	data, err := fromBase64(list[1])
-	if list[0] == nil || assignTo(list[0], &code) != nil || err != nil {
-		return nil, errors.New("[code, base64]")
-	}
-	return Ext{code, data}, nil
+	return s.resolveTag(start)
 }

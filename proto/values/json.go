@@ -1,29 +1,15 @@
 package values
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/json"
-	"fmt"
 	"math"
 	"math/big"
+	"reflect"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
-	"unicode/utf8"
 )
-
-// ToJSON gives data, exactly one value, as JSON. proto/VALUES.md says what each
-// type looks like; maps keep their order.
-func ToJSON(data []byte) (json.RawMessage, error) {
-	v, err := parseOrdered(data)
-	if err != nil {
-		return nil, final(err)
-	}
-	out, err := appendJSON(nil, v)
-	return out, final(err)
-}
 
 // MarshalJSON is what ToJSON gives.
 func (s Scalar) MarshalJSON() ([]byte, error) { return appendJSON(nil, s) }
@@ -79,14 +65,16 @@ func appendJSON(b []byte, v any) ([]byte, error) {
 func appendOther(b []byte, v any) ([]byte, error) {
 	switch v := v.(type) {
 	case []byte:
-		return appendString(b, base64.StdEncoding.EncodeToString(v)), nil
+		return appendBase64(b, v), nil
 	case ByteArray:
-		return appendString(b, base64.StdEncoding.EncodeToString(v)), nil
+		return appendBase64(b, v), nil
 	case *big.Int:
 		return appendBigInt(b, v)
 	case time.Time:
-		text, err := formatTime(v)
-		return appendString(b, text), err
+		b, err := appendRFC3339(append(b, '"'), v)
+		return append(b, '"'), err
+	case Clock:
+		return appendString(b, v.rfc3339()), nil
 	case time.Duration:
 		return appendFloat(b, v.Seconds(), 64), nil
 	case complex64:
@@ -109,54 +97,47 @@ func appendOther(b []byte, v any) ([]byte, error) {
 		return appendString(b, text), nil
 	}
 	switch v.(type) {
-	case int, int8, int16, int32, int64, uint, uint8, uint16, uint32, uint64:
-		return fmt.Append(b, v), nil
+	case int, int8, int16, int32:
+		return strconv.AppendInt(b, reflect.ValueOf(v).Int(), 10), nil
+	case uint, uint8, uint16, uint32, uint64:
+		return strconv.AppendUint(b, reflect.ValueOf(v).Uint(), 10), nil
 	}
 	more, err := json.Marshal(v) // what a program put into one of our types
 	return append(b, more...), err
 }
 
-// appendFloat writes a float as encoding/json does, and what JSON hasn't as text.
-func appendFloat(b []byte, f float64, bits int) []byte {
+// appendFloat writes a float of size bits as encoding/json does, and what JSON hasn't as text. A float without
+// a fraction gets one, so that FromJSON reads it as a float again.
+func appendFloat(b []byte, f float64, size int) []byte {
 	switch {
 	case math.IsNaN(f):
 		return append(b, `"NaN"`...)
-	case math.IsInf(f, 1):
+	case f > math.MaxFloat64:
 		return append(b, `"Infinity"`...)
-	case math.IsInf(f, -1):
+	case f < -math.MaxFloat64:
 		return append(b, `"-Infinity"`...)
+	case math.Signbit(f):
+		b, f = append(b, '-'), -f
 	}
-	format := byte('f')
-	abs := math.Abs(f)
-	needsExponent := abs < 1e-6 || abs >= 1e21
-	if abs != 0 && needsExponent {
-		format = 'e'
+	switch {
+	case f == 0:
+		return append(b, "0.0"...)
+	case f < 1e-6 || f >= 1e21:
+		return strconv.AppendFloat(b, f, 'e', -1, size)
 	}
-	start := len(b)
-	b = strconv.AppendFloat(b, f, format, -1, bits)
-	if format == 'f' && !strings.Contains(string(b[start:]), ".") {
-		b = append(b, ".0"...) // FromJSON reads it as a float again
+	b, ok := appendFixed(b, f, size)
+	if ok {
+		return b
+	}
+	if b = strconv.AppendFloat(b, f, 'f', -1, size); f == math.Trunc(f) {
+		b = append(b, ".0"...)
 	}
 	return b
 }
 
-func appendString(b []byte, s string) []byte {
-	if !strings.ContainsFunc(s, mayNeedEscape) {
-		b = append(slices.Grow(b, len(s)+2), '"')
-		return append(append(b, s...), '"')
-	}
-	var out bytes.Buffer
-	enc := json.NewEncoder(&out)
-	enc.SetEscapeHTML(false)              // it's read by people, not put into pages
-	if err := enc.Encode(s); err != nil { // it has none for strings
-		return append(b, `""`...)
-	}
-	return append(b, bytes.TrimSuffix(out.Bytes(), []byte("\n"))...)
-}
-
-// mayNeedEscape follows encoding/json. utf8.RuneError also stands for a byte that isn't UTF-8.
-func mayNeedEscape(c rune) bool {
-	return c < ' ' || c == '"' || c == '\\' || c == utf8.RuneError || c == '\u2028' || c == '\u2029'
+func appendBase64(b, data []byte) []byte {
+	b = slices.Grow(b, base64.StdEncoding.EncodedLen(len(data))+len(`"",`))
+	return append(base64.StdEncoding.AppendEncode(append(b, '"'), data), '"')
 }
 
 func appendList(b []byte, items []any) ([]byte, error) {
@@ -167,7 +148,7 @@ func appendEach(b []byte, n int, element func([]byte, int) ([]byte, error)) (_ [
 	b = append(b, '[')
 	for i := range n {
 		if i > 0 {
-			b = append(b, ',')
+			b = append(withRoom(b), ',')
 		}
 		if b, err = element(b, i); err != nil {
 			return nil, atIndex(err, i)
@@ -250,6 +231,14 @@ func appendElements(b []byte, d dtype, shape []int, data []byte) ([]byte, error)
 
 // appendElement writes one element of an array; it's an error where Go or JSON has nothing like it.
 func appendElement(b []byte, d dtype, data []byte) ([]byte, error) {
+	switch {
+	case d.is('f', 8):
+		return appendFloat(b, math.Float64frombits(d.order.Uint64(data)), 64), nil
+	case d.is('f', 4):
+		return appendFloat(b, float64(math.Float32frombits(d.order.Uint32(data))), 32), nil
+	case d.is('i', 8):
+		return strconv.AppendInt(b, int64(d.order.Uint64(data)), 10), nil //nolint:gosec // two's complement
+	}
 	v, err := d.value(data)
 	if err != nil {
 		return nil, err

@@ -202,3 +202,43 @@ func TestLargeArraysAreNotListed(t *testing.T) {
 		t.Errorf("%.60s, %v", got, err)
 	}
 }
+
+func TestDamagedContainersInExtensionsAreErrorsOfToJSON(t *testing.T) {
+	t.Parallel()
+	unequal := encode(t, []any{"pandas", []any{[]any{nil, "", []any{}}}, []any{[]any{"a", "", []any{1}}}})
+	for _, damaged := range []values.Ext{{Code: 8, Data: []byte{1}}, {Code: 20, Data: []byte{0x91, 1}}, {Code: 21, Data: unequal}} {
+		if _, err := values.ToJSON(encode(t, map[string]any{"a": 1, "b": damaged})); err == nil || !strings.HasPrefix(err.Error(), "$.b") {
+			t.Errorf("code %d: %v", damaged.Code, err)
+		}
+	}
+}
+
+func TestNestedMapsWithRepeatedKeysDoNotStallJSON(t *testing.T) {
+	t.Parallel()
+	var v any = 1
+	want := "1"
+	for range 100 {
+		v = values.Map{{Key: "1", Value: v}, {Key: 1, Value: nil}}
+		want = `{"$map":[["1",` + want + `],[1,null]]}`
+	}
+	if got, err := values.ToJSON(encode(t, v)); err != nil || string(got) != want {
+		t.Errorf("%.60s, %v", got, err)
+	}
+}
+
+func TestRepeatedKeyIsFoundAmongMany(t *testing.T) {
+	t.Parallel()
+	m := values.Map(listOf(1000, func(i int) values.Entry { return values.Entry{Key: i} }))
+	for prefix, v := range map[string]values.Map{`{"0":null,`: m, `{"$map":[[0,null],`: append(m, values.Entry{Key: "500"})} {
+		if got, err := values.ToJSON(encode(t, v)); err != nil || !strings.HasPrefix(string(got), prefix) {
+			t.Errorf("%.60s, %v", got, err)
+		}
+	}
+}
+
+func TestArrayWithListsForItsDataIsADamagedTag(t *testing.T) {
+	t.Parallel()
+	if _, err := values.FromJSON([]byte(`{"$array": {"data": [[1]], "dtype": "<i8", "shape": [1, 1]}}`)); err == nil {
+		t.Error("it has become a map")
+	}
+}

@@ -31,16 +31,22 @@ func appendMap(b []byte, m Map) (_ []byte, err error) {
 func jsonKeys(m Map) ([]string, bool) {
 	keys := make([]string, len(m))
 	for i, entry := range m {
-		text, ok := jsonKey(entry.Key)
+		name, ok := jsonName(entry.Key)
 		if !ok {
 			return nil, false
 		}
-		if !utf8.ValidString(text) {
-			text = string([]rune(text)) // as appendString shows it
-		}
-		keys[i] = text
+		keys[i] = name
 	}
 	return keys, !repeats(keys)
+}
+
+// jsonName is jsonKey as a reader gets it.
+func jsonName(key any) (string, bool) {
+	text, ok := jsonKey(key)
+	if !utf8.ValidString(text) {
+		text = string([]rune(text))
+	}
+	return text, ok
 }
 
 // repeats reports whether a text occurs twice.
@@ -69,7 +75,7 @@ func jsonKey(key any) (string, bool) {
 		if text, ok := key.Value().(string); ok {
 			return text, true
 		}
-	case nil, bool, int64, uint64, float32, float64, time.Time, time.Duration:
+	case nil, bool, int64, uint64, float32, float64, time.Time, Clock, time.Duration:
 	default:
 		text, ok := textOf(key)
 		return text, ok

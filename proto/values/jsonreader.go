@@ -193,7 +193,7 @@ func (r *jsonReader) entry(text []byte, m, key reflect.Value) {
 }
 
 func (r *jsonReader) structure(text []byte, v reflect.Value) {
-	form := formOf(v.Type())
+	form := planOf(v.Type())
 	switch {
 	case form.union:
 		r.option(text, v)
@@ -218,7 +218,7 @@ func (r *jsonReader) option(text []byte, v reflect.Value) {
 		entries[key] = scalar
 	}
 	v.SetZero()
-	for _, f := range formOf(v.Type()).fields {
+	for _, f := range planOf(v.Type()).fields {
 		if option := fieldAt(v, f.index); hasConstants(entries, pointedTo(option.Type())) {
 			r.value(text, option)
 			return
@@ -242,12 +242,12 @@ func (r *jsonReader) tuple(text []byte, v reflect.Value, fields []field) {
 	}
 }
 
-func (r *jsonReader) object(text []byte, v reflect.Value, form *typeForm) {
+func (r *jsonReader) object(text []byte, v reflect.Value, form *plan) {
 	var entries map[string]span
 	if !r.unmarshal(text, &entries, "an object") {
 		return
 	}
-	form = formFor(entries, form)
+	form = planFor(entries, form)
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(entries)), func(key string) bool { return exactField(form.fields, key) >= 0 })
 	for _, f := range form.fields {
 		key, isGiven := keyIn(entries, f)
@@ -259,7 +259,7 @@ func (r *jsonReader) object(text []byte, v reflect.Value, form *typeForm) {
 			r.refuse(keySegment(f.name), "write the key as %q, not as %q", f.name, others[miscased])
 		case miscased >= 0:
 			r.field(keySegment(others[miscased]), entries[others[miscased]], v, f)
-		case r.isInput && f.required(v.Type()) && f.constant == "":
+		case r.isInput && f.required && f.constant == "":
 			r.refuse(keySegment(f.name), "it's required, and missing")
 		}
 	}

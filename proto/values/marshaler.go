@@ -9,15 +9,15 @@ import (
 )
 
 // formed writes a value in the form of its type, which isn't byKind.
-func (e *encoder) formed(f form, v reflect.Value) error {
+func (e *encoder) formed(p *plan, v reflect.Value) error {
+	f := p.write
+	if v.Kind() == reflect.Pointer && v.IsNil() {
+		return e.encode(nil)
+	}
 	if f == isHidden {
 		return e.opaque(pointedTo(v.Type()))
 	}
-	if v.Kind() != reflect.Pointer { // the method may be the pointer's
-		p := reflect.New(v.Type())
-		p.Elem().Set(v)
-		v = p
-	}
+	v = pointerTo(v) // the method may be the pointer's
 	if f == byAtomic {
 		return e.atomic(v)
 	}
@@ -37,6 +37,19 @@ func (e *encoder) formed(f form, v reflect.Value) error {
 	return faultf("%s can't be encoded", v.Type().Elem())
 }
 
+// pointerTo returns a pointer as it is, and else the address of v or of a copy.
+func pointerTo(v reflect.Value) reflect.Value {
+	switch {
+	case v.Kind() == reflect.Pointer:
+		return v
+	case v.CanAddr():
+		return v.Addr()
+	}
+	p := reflect.New(v.Type())
+	p.Elem().Set(v)
+	return p
+}
+
 // atomic writes what a variable of a type of sync/atomic holds.
 func (e *encoder) atomic(p reflect.Value) error {
 	held := atomicValue(p).Interface()
@@ -46,6 +59,9 @@ func (e *encoder) atomic(p reflect.Value) error {
 	return e.encode(held)
 }
 
+// plainJSON is a text of JSON in which {"$date": …} is a map.
+type plainJSON []byte
+
 // marshalJSON writes what a type says of itself. It's plain JSON: {"$date": …} is a
 // map here.
 func (e *encoder) marshalJSON(m json.Marshaler) error {
@@ -53,14 +69,16 @@ func (e *encoder) marshalJSON(m json.Marshaler) error {
 	if err != nil {
 		return faultf("%v", err)
 	}
-	v, err := parsePlainJSON(text)
-	if err != nil {
+	start := len(e.buf)
+	if err := e.encode(plainJSON(text)); err != nil {
 		return faultf("MarshalJSON of %T: %v", m, err)
 	}
-	if text, ok := v.(string); ok {
-		return e.ownText(m, text)
+	if kinds[e.buf[start]] != kindString {
+		return nil
 	}
-	return e.encode(v)
+	own, _ := newReader(e.buf[start:], 0).string() // It has just been written.
+	e.buf = e.buf[:start]
+	return e.ownText(m, own)
 }
 
 func (e *encoder) marshalText(m encoding.TextMarshaler) error {
@@ -91,9 +109,9 @@ func (e *encoder) key(v any) error {
 	if !k.IsValid() {
 		return e.encode(v)
 	}
-	f := formOf(k.Type())
+	f := planOf(k.Type())
 	if f.write == byKind && !f.leaf && k.Kind() == reflect.Array && k.Type().Elem().Kind() != reflect.Uint8 {
-		return e.nested(codeTuple, func(e *encoder) error { return e.keys(k) })
+		return e.nested(codeTuple, func() error { return e.keys(k) })
 	}
 	textValue := f.write == byText && k.Kind() != reflect.Pointer
 	prefersText := f.write == byJSON || textValue
@@ -106,7 +124,7 @@ func (e *encoder) key(v any) error {
 	if k.Kind() == reflect.Struct {
 		return e.encode(v)
 	}
-	return e.kind(k)
+	return kindEncoder(f.t)(e, f, k)
 }
 
 // keyText writes a key's text. It never writes a quoted, because entries are sorted by their encoded
@@ -121,13 +139,10 @@ func (e *encoder) keyText(m encoding.TextMarshaler) error {
 
 // keys writes the elements of an array that is a key.
 func (e *encoder) keys(array reflect.Value) error {
-	if err := e.enter(); err != nil {
+	if err := e.enterArray(array.Len()); err != nil {
 		return err
 	}
 	defer e.leave()
-	if err := e.out.EncodeArrayLen(array.Len()); err != nil {
-		return err
-	}
 	for i := range array.Len() {
 		if err := e.key(array.Index(i).Interface()); err != nil {
 			return atIndex(err, i)
@@ -141,27 +156,4 @@ func (e *encoder) keys(array reflect.Value) error {
 func isQuotable(t reflect.Type) bool {
 	t = pointedTo(t)
 	return isPlainNumber(t) && t.Kind() != reflect.Complex64 && t.Kind() != reflect.Complex128
-}
-
-// travelling is the field's value, as text where its tag wants that.
-func (f field) travelling(v reflect.Value) any {
-	if f.image {
-		return asImages(v.Interface(), 0)
-	}
-	if f.array {
-		return packed(v)
-	}
-	if !f.quoted {
-		if v.Kind() == reflect.Struct && v.CanAddr() && formOf(v.Type()).write != byKind {
-			return v.Addr().Interface() // not a copy, in case of an atomic
-		}
-		return v.Interface()
-	}
-	for v.Kind() == reflect.Pointer {
-		if v.IsNil() {
-			return nil
-		}
-		v = v.Elem()
-	}
-	return quote(v)
 }

@@ -35,19 +35,25 @@ func holdsEnums(t reflect.Type, seen map[reflect.Type]bool) bool {
 }
 
 // checkMembers refuses a decoded value that has an unknown value for an enum.
-func checkMembers(v reflect.Value, depth int) error {
-	if !v.IsValid() || depth > MaxDepth || !formOf(v.Type()).enums {
+func checkMembers(p *plan, v reflect.Value, depth int) error {
+	if !v.IsValid() || depth > MaxDepth || !p.enums {
 		return nil
 	}
 	switch v.Kind() { //nolint:exhaustive // any other is an enum
 	case reflect.Pointer:
-		return checkMembers(v.Elem(), depth+1)
+		return checkMembers(p.elem.plan(), v.Elem(), depth+1)
 	case reflect.Struct:
-		return checkFieldMembers(v, depth+1)
-	case reflect.Slice, reflect.Array, reflect.Map:
-		return checkItemMembers(v, depth+1)
+		return checkFieldMembers(p, v, depth+1)
+	case reflect.Slice, reflect.Array:
+		return checkItemMembers(p.elem.plan(), v, depth+1)
+	case reflect.Map:
+		return checkEntryMembers(p, v, depth+1)
 	}
-	if e, ok := reflect.TypeAssert[enum](v); ok && !e.IsMember() {
+	holder := v
+	if v.CanAddr() {
+		holder = v.Addr() // A pointer needs no copy to be an interface.
+	}
+	if e, ok := reflect.TypeAssert[enum](holder); ok && !e.IsMember() {
 		return faultf("%s is no value of %s; correct the tool or its hint, and run `snakepit gen go` again", enumText(v), v.Type())
 	}
 	return nil
@@ -60,33 +66,40 @@ func enumText(v reflect.Value) string {
 	return fmt.Sprintf("%.64q", v.String())
 }
 
-func checkItemMembers(v reflect.Value, depth int) error {
-	for key, item := range v.Seq2() {
-		err := cmp.Or(checkMembers(key, depth), checkMembers(item, depth))
-		switch {
-		case err == nil:
-		case v.Kind() == reflect.Map:
-			return within(err, keyText(key.Interface()))
-		default:
-			return atIndex(err, int(key.Int()))
+func checkItemMembers(item *plan, v reflect.Value, depth int) error {
+	for i := range v.Len() {
+		if err := checkMembers(item, v.Index(i), depth); err != nil {
+			return atIndex(err, i)
 		}
 	}
 	return nil
 }
 
-func checkFieldMembers(v reflect.Value, depth int) error {
-	for _, f := range formOf(v.Type()).fields {
-		item, err := v.FieldByIndexErr(f.index)
-		mayLack := f.constant != "" || !f.required(v.Type())
-		if err != nil || mayLack && item.IsZero() {
+func checkEntryMembers(p *plan, v reflect.Value, depth int) error {
+	for it := v.MapRange(); it.Next(); {
+		key := it.Key()
+		if err := cmp.Or(checkMembers(p.key.plan(), key, depth), checkMembers(p.elem.plan(), it.Value(), depth)); err != nil {
+			return within(err, keyText(key.Interface()))
+		}
+	}
+	return nil
+}
+
+func checkFieldMembers(p *plan, v reflect.Value, depth int) error {
+	for i := range p.fields {
+		f := &p.fields[i]
+		item, ok := f.in(v)
+		mayLack := f.constant != "" || !f.required
+		if !ok || mayLack && item.IsZero() {
 			continue
 		}
-		if err := checkMembers(item, depth); err != nil {
+		if err := checkMembers(f.of.plan(), item, depth); err != nil {
 			return within(err, f.name)
 		}
 	}
-	if rest := formOf(v.Type()).rest; rest != nil {
-		return checkMembers(v.FieldByIndex(rest), depth)
+	if p.rest == nil {
+		return nil
 	}
-	return nil
+	rest := v.FieldByIndex(p.rest)
+	return checkMembers(planOf(rest.Type()), rest, depth)
 }

@@ -5,24 +5,23 @@ import "github.com/vmihailenco/msgpack/v5/msgpcode"
 // isNativeKey reports whether a value that begins with this byte may be a key of
 // a msgpack map: nil, bool, number, str or bin.
 func isNativeKey(c byte) bool {
-	switch kindOf(c) {
+	switch kinds[c] {
 	case kindArray, kindMap, kindExt, kindInvalid:
 		return false
-	case kindNil, kindBool, kindInt, kindUint, kindFloat32, kindFloat64, kindString, kindBytes:
+	case kindNil, kindBool, kindInt, kindFloat32, kindFloat64, kindString, kindBytes:
 		return true
 	}
 	return false
 }
 
 // A kind is a family of msgpack codes.
-type kind int
+type kind uint8
 
 const (
 	kindInvalid kind = iota
 	kindNil
 	kindBool
 	kindInt
-	kindUint
 	kindFloat32
 	kindFloat64
 	kindString
@@ -31,6 +30,14 @@ const (
 	kindMap
 	kindExt
 )
+
+// kinds has the kind of value that each byte begins.
+var kinds = func() (table [256]kind) { //nolint:gochecknoglobals // a constant
+	for c := range table {
+		table[c] = kindOf(byte(c))
+	}
+	return table
+}()
 
 func kindOf(c byte) kind {
 	switch {
@@ -56,10 +63,8 @@ func otherKind(c byte) kind {
 		return kindNil
 	case msgpcode.False, msgpcode.True:
 		return kindBool
-	case msgpcode.Int8, msgpcode.Int16, msgpcode.Int32, msgpcode.Int64:
+	case msgpcode.Int8, msgpcode.Int16, msgpcode.Int32, msgpcode.Int64, msgpcode.Uint8, msgpcode.Uint16, msgpcode.Uint32, msgpcode.Uint64:
 		return kindInt
-	case msgpcode.Uint8, msgpcode.Uint16, msgpcode.Uint32, msgpcode.Uint64:
-		return kindUint
 	case msgpcode.Float:
 		return kindFloat32
 	case msgpcode.Double:

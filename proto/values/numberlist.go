@@ -10,17 +10,14 @@ import (
 
 // numbers is the fast path that reads an array of n numbers into a slice of one of the most frequent
 // types. If a number needs the general path, it reports false and has read nothing.
-func (d decoder) numbers(v reflect.Value, n int) bool {
-	if n == 0 || v.Kind() != reflect.Slice || !v.CanAddr() {
-		return false
+func (d decoder) numbers(p *plan, v reflect.Value, n int) bool {
+	to := v.Addr()
+	if to.Type() != p.numbers {
+		to = to.Convert(p.numbers) // the type has another name
 	}
-	p := v.Addr()
-	if plain := reflect.SliceOf(v.Type().Elem()); v.Type() != plain {
-		p = p.Convert(reflect.PointerTo(plain)) // the type has another name
-	}
-	data := d.data[d.offset():]
+	data := d.data[d.at:]
 	size := 0
-	switch out := p.Interface().(type) {
+	switch out := to.Interface().(type) {
 	case *[]float64:
 		*out, size = floatList(data, n)
 	case *[]float32:
@@ -36,11 +33,8 @@ func (d decoder) numbers(v reflect.Value, n int) bool {
 			return int(i), size
 		})
 	}
-	if size == 0 {
-		return false
-	}
-	_, err := d.take(size)
-	return err == nil
+	d.at += size
+	return size > 0
 }
 
 // widest is how many bytes a number of 64 bits takes in msgpack.
@@ -96,13 +90,16 @@ func otherFloatAt(b []byte) (float64, int) {
 	return float64(i), size
 }
 
-func float32At(b []byte) (out float32, size int) {
-	var f float64
+// floatAt reads a number that is a float64 exactly.
+func floatAt(b []byte) (float64, int) {
 	if len(b) >= widest && b[0] == msgpcode.Double {
-		f, size = math.Float64frombits(binary.BigEndian.Uint64(b[1:])), widest
-	} else {
-		f, size = otherFloatAt(b)
+		return math.Float64frombits(binary.BigEndian.Uint64(b[1:])), widest
 	}
+	return otherFloatAt(b)
+}
+
+func float32At(b []byte) (out float32, size int) {
+	f, size := floatAt(b)
 	if !setReal(f, &out) {
 		return 0, 0
 	}
@@ -144,51 +141,4 @@ func intAt(b []byte) (int64, int) {
 		return 0, 0
 	}
 	return int64(n >> shift), 1 + width //nolint:gosec // it was just compared
-}
-
-// plainSlice writes a slice of the most frequent types.
-func (e *encoder) plainSlice(v any) error {
-	if err := e.enter(); err != nil {
-		return err
-	}
-	defer e.leave()
-	switch v := v.(type) {
-	case []float64:
-		return e.floats(v)
-	case []float32:
-		return eachOf(e, v, e.out.EncodeFloat32)
-	case []int:
-		return eachOf(e, v, func(n int) error { return e.out.EncodeInt(int64(n)) })
-	case []int64:
-		return eachOf(e, v, e.out.EncodeInt)
-	case []string:
-		return eachOf(e, v, e.string)
-	}
-	return faultf("%T isn't plain", v)
-}
-
-func eachOf[T any](e *encoder, items []T, write func(T) error) error {
-	if err := e.out.EncodeArrayLen(len(items)); err != nil {
-		return err
-	}
-	for i, item := range items {
-		if err := write(item); err != nil {
-			return atIndex(err, i)
-		}
-	}
-	return nil
-}
-
-// floats writes straight into the buffer's room for them.
-func (e *encoder) floats(items []float64) error {
-	if err := e.out.EncodeArrayLen(len(items)); err != nil {
-		return err
-	}
-	e.buf.Grow(widest * len(items))
-	b := e.buf.AvailableBuffer()
-	for _, f := range items {
-		b = binary.BigEndian.AppendUint64(append(b, msgpcode.Double), math.Float64bits(f))
-	}
-	e.buf.Write(b)
-	return nil
 }

@@ -9,12 +9,13 @@ import (
 // does. The first value of each type logs a warning, since its data may have been meant to travel.
 func (e *encoder) opaque(t reflect.Type) error {
 	e.hid = true
-	warned := &formOf(t).warned
+	warned := &planOf(t).warned
 	if !warned.Load() && warned.CompareAndSwap(false, true) {
 		slog.Warn("snakepit: a value without exported data is sent as an empty map", //nolint:sloglint // encoding belongs to no host, so it has no logger
 			"type", t.String(), "hint", `tag its field json:"-", or give the type a MarshalJSON or MarshalText`)
 	}
-	return e.out.EncodeMapLen(0)
+	e.buf = appendMapLen(e.buf, 0)
+	return nil
 }
 
 // isCode reports whether a value is a function or a channel, or points to one.

@@ -1,13 +1,13 @@
 package values
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"math"
 	"math/big"
 	"strings"
 	"time"
-	"unicode/utf8"
 )
 
 // firstCap bounds what is allocated before elements are seen: nested arrays may
@@ -32,11 +32,10 @@ func parseOrdered(data []byte) (any, error) {
 
 // any reads the next value as the first table of proto/VALUES.md says.
 func (p parser) any() (any, error) {
-	k, err := p.kind()
-	if err != nil {
-		return nil, err
-	}
+	k := p.peek()
 	switch k {
+	case kindInvalid:
+		return nil, p.invalid()
 	case kindString:
 		return p.string()
 	case kindBytes:
@@ -52,17 +51,14 @@ func (p parser) any() (any, error) {
 			return nil, err
 		}
 		return p.extension(code, data)
-	case kindInvalid, kindNil, kindBool, kindInt, kindUint, kindFloat32, kindFloat64:
+	case kindNil, kindBool, kindInt, kindFloat32, kindFloat64:
 	}
 	return p.number(k)
 }
 
 func (p parser) list() ([]any, error) {
-	n, err := p.arrayLen()
+	n, err := p.enterArray()
 	if err != nil {
-		return nil, err
-	}
-	if err := p.enter(); err != nil {
 		return nil, err
 	}
 	defer p.leave()
@@ -77,46 +73,62 @@ func (p parser) list() ([]any, error) {
 	return out, nil
 }
 
+// mapping gives a Go map where every key is a string, unless the order counts.
 func (p parser) mapping() (any, error) {
-	m, strings, err := p.entries()
-	if err != nil {
-		return m, err
+	start := len(p.entries)
+	defer p.dropEntries(start)
+	if err := p.pushMap(); err != nil {
+		return nil, err
 	}
-	return p.native(m, strings), nil
+	if !p.ordered {
+		if m, ok := textMap(p.entries[start:]); ok {
+			return m, nil
+		}
+	}
+	return append(Map{}, p.entries[start:]...), nil
 }
 
-// native is a Go map where every key is a string, unless the order counts.
-func (p parser) native(m Map, strings bool) any {
-	if p.ordered || !strings {
-		return m
-	}
-	return unordered(m)
+// entryList reads a map in its order.
+func (p parser) entryList() (Map, error) {
+	start := len(p.entries)
+	defer p.dropEntries(start)
+	err := p.pushMap()
+	return append(Map{}, p.entries[start:]...), err
 }
 
-func (p parser) entries() (m Map, strings bool, err error) {
-	n, err := p.mapLen()
+func (p parser) pushMap() error {
+	n, err := p.enterMap()
+	return p.pushEntries(entryList{n: n}, err)
+}
+
+// pushEntries adds to p.entries those of a map that has been entered, unless that has failed.
+func (p parser) pushEntries(entries entryList, err error) error {
 	if err != nil {
-		return nil, false, err
-	}
-	if err := p.enter(); err != nil {
-		return nil, false, err
+		return err
 	}
 	defer p.leave()
-	m, strings = make(Map, 0, min(n, firstCap)), true
-	for range n {
-		key, err := p.any()
+	for i := range entries.n {
+		if entries.arePairs {
+			if err := p.pair(i); err != nil {
+				return err
+			}
+		}
+		key, err := p.key()
 		if err != nil {
-			return nil, false, err
+			return within(err, "key")
 		}
 		v, err := p.any()
 		if err != nil {
-			return nil, false, within(err, keyText(key))
+			return within(err, keyText(key))
 		}
-		_, isString := key.(string)
-		strings = strings && isString
-		m = append(m, Entry{key, v})
+		p.entries = append(p.entries, Entry{key, v})
 	}
-	return m, strings, nil
+	return nil
+}
+
+func (p parser) dropEntries(start int) {
+	clear(p.entries[start:])
+	p.entries = p.entries[:start]
 }
 
 // inside gives a parser for what an extension holds.
@@ -126,15 +138,12 @@ func (p parser) inside(data []byte) parser {
 
 // items reads an extension that is one array.
 func (p parser) items(data []byte) ([]any, error) {
-	in := p.inside(data)
-	if k, err := in.kind(); err != nil || k != kindArray {
-		return nil, faultf("an extension holds no array")
+	outer := p.descend(data)
+	if p.peek() != kindArray {
+		return nil, p.ascend(outer, errNoArray())
 	}
-	items, err := in.list()
-	if err != nil {
-		return nil, err
-	}
-	return items, in.end()
+	items, err := p.list()
+	return items, p.ascend(outer, err)
 }
 
 // extension gives an extension's native Go type, or an Ext where there's none.
@@ -152,9 +161,12 @@ func (p parser) extension(code int8, data []byte) (any, error) {
 	case codeMap:
 		return p.pairs(data)
 	case codeTable:
-		t, err := p.table(data)
-		if err != nil || p.ordered {
-			return t.plain(), err
+		t, err := p.table(data, parser.any)
+		if err != nil {
+			return nil, err
+		}
+		if p.ordered {
+			return t.plain(), nil
 		}
 		return t.untyped(), nil
 	case codeNDArray, codeMemoryView, codePyArray:
@@ -169,43 +181,22 @@ func (p parser) extension(code int8, data []byte) (any, error) {
 	return flat(code, data)
 }
 
+// pairs reads a codeMap. Its keys may all be strings, if one of them isn't UTF-8.
 func (p parser) pairs(data []byte) (any, error) {
-	m, strings, err := p.pairList(data)
-	if err != nil {
-		return nil, err
+	m, err := p.pairList(data)
+	if p.ordered || len(m) == 0 {
+		return m, err
 	}
-	return p.native(m, strings), nil
+	return unordered(m), err
 }
 
-// pairList reads a map that is written as an array of pairs. It's one container, as a map is. Its
-// keys may all be strings, if one of them isn't UTF-8.
-func (p parser) pairList(data []byte) (m Map, strings bool, err error) {
-	in := p.inside(data)
-	n, err := in.arrayLen()
-	if err != nil {
-		return nil, false, err
-	}
-	if err := in.enter(); err != nil {
-		return nil, false, err
-	}
-	m, strings = make(Map, 0, min(n, firstCap)), n > 0
-	for i := range n {
-		if two, err := in.arrayLen(); err != nil || two != 2 {
-			return nil, false, atIndex(faultf("expected a pair of key and value"), i)
-		}
-		key, err := in.any()
-		if err != nil {
-			return nil, false, within(err, "key")
-		}
-		v, err := in.any()
-		if err != nil {
-			return nil, false, within(err, keyText(key))
-		}
-		_, isString := key.(string)
-		strings = strings && isString
-		m = append(m, Entry{key, v})
-	}
-	return m, strings, in.end()
+// pairList reads a map that is written as an array of pairs. It's one container, as a map is.
+func (p parser) pairList(data []byte) (Map, error) {
+	start, outer := len(p.entries), p.descend(data)
+	defer p.dropEntries(start)
+	n, err := p.enterArray()
+	err = p.ascend(outer, p.pushEntries(entryList{n: n, arePairs: true}, err))
+	return append(Map{}, p.entries[start:]...), err
 }
 
 // The layouts below are read field by field. They hold no other values, so they count as no containers: an
@@ -276,11 +267,11 @@ func flat(code int8, data []byte) (any, error) {
 	case codeBigInt:
 		return parseBigInt(data)
 	case codeDateTime:
-		return parseTime(string(data))
+		return parseTime(data)
 	case codeDate:
-		return parseDate(string(data))
+		return parseDate(data)
 	case codeClock:
-		return parseClock(string(data))
+		return parseClock(data)
 	case codeDuration:
 		if d, fits, err := parseDuration(data); err != nil || fits {
 			return d, err
@@ -357,18 +348,28 @@ func parseTimestamp(data []byte) (any, error) {
 }
 
 func checkDecimal(s string) error {
-	digits := strings.TrimLeft(s, "+-")
-	switch strings.ToLower(strings.TrimRight(digits, "0123456789")) {
-	case "nan", "snan", "inf", "infinity":
-		return nil
-	}
-	ok := strings.ContainsAny(digits, "0123456789") && utf8.ValidString(s) && len(s)-len(digits) <= 1
-	for _, c := range digits {
-		isDigit := '0' <= c && c <= '9'
-		ok = ok && (strings.ContainsRune(".eE+-", c) || isDigit)
-	}
-	if !ok {
+	if !isDecimal([]byte(s)) {
 		return faultf("%q is no decimal", s[:min(len(s), 64)])
 	}
 	return nil
+}
+
+func isDecimal(text []byte) bool {
+	hasDigit := false
+	for _, c := range text {
+		if isDigit(c) {
+			hasDigit = true
+		} else if c != '.' && c != 'e' && c != 'E' && c != '+' && c != '-' {
+			return isSpecialDecimal(string(text))
+		}
+	}
+	return hasDigit && (isDigit(text[0]) || len(text)-len(bytes.TrimLeft(text, "+-")) <= 1)
+}
+
+func isSpecialDecimal(text string) bool {
+	switch strings.ToLower(strings.TrimRight(strings.TrimLeft(text, "+-"), "0123456789")) {
+	case "nan", "snan", "inf", "infinity":
+		return true
+	}
+	return false
 }

@@ -35,7 +35,7 @@ func messageValue(m protoreflect.Message, depth int) (any, error) {
 		if err != nil {
 			return nil, faultf("%s: %v", name, err)
 		}
-		return parsePlainJSON(text)
+		return plainJSON(text), nil
 	}
 	out := Map{}
 	fields := m.Descriptor().Fields()

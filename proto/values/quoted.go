@@ -19,9 +19,8 @@ func (e *encoder) quoted(text quoted) error {
 	if len(text) > math.MaxUint8 {
 		return e.string(string(text))
 	}
-	e.buf.WriteString(quotedHead)
-	e.buf.WriteByte(byte(len(text))) //nolint:gosec // it was just bounded
-	e.buf.WriteString(string(text))
+	e.buf = append(append(e.buf, quotedHead...), byte(len(text))) //nolint:gosec // it was just bounded
+	e.buf = append(e.buf, text...)
 	return nil
 }
 
@@ -64,7 +63,7 @@ func spells(text string, v reflect.Value) bool {
 }
 
 // atQuoted reports whether the next value is a quoted.
-func (r *reader) atQuoted() bool { return bytes.HasPrefix(r.data[r.offset():], []byte(quotedHead)) }
+func (r *reader) atQuoted() bool { return bytes.HasPrefix(r.data[r.at:], []byte(quotedHead)) }
 
 // textOrNumber reads a quoted: as text where that fits, and else as what it spells.
 func (d decoder) textOrNumber(v reflect.Value) error {

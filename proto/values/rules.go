@@ -1,7 +1,6 @@
 package values
 
 import (
-	"io"
 	"math"
 	"reflect"
 	"strings"
@@ -23,11 +22,12 @@ type Rules struct {
 // Decode is [Decode] by these rules.
 func (r Rules) Decode(data []byte, out any) error {
 	in, _ := spareReaders.Get().(*reader)
-	in.open(data, 0)
-	in.owned = r.Owned
+	in.source = source{data: data, owned: r.Owned}
 	err := decodeInto(in, out, r)
-	*in = reader{}
-	spareReaders.Put(in)
+	if cap(in.entries) <= firstCap {
+		*in = reader{entries: in.entries}
+		spareReaders.Put(in)
+	}
 	return err
 }
 
@@ -37,10 +37,10 @@ var spareReaders = sync.Pool{New: func() any { return new(reader) }} //nolint:go
 const waysToZero = "; if it may be absent, use a pointer or omitempty in Go, or pass the option snakepit.AllowZeros"
 
 // none sets a variable to nil.
-func (d decoder) none(v reflect.Value) error {
-	setNil(v)
-	switch t := v.Type(); {
-	case t.Kind() == reflect.Interface, readsItself(t), t.PkgPath() == "database/sql":
+func (d decoder) none(p *plan, v reflect.Value) error {
+	setNil(p, v)
+	switch t := p.t; {
+	case t.Kind() == reflect.Interface, p.read != byKind, t.PkgPath() == "database/sql":
 	case t.Kind() == reflect.Pointer:
 		if d.rules.Complete && t.Elem().Kind() == reflect.Pointer { // the outer pointer says that the value is there
 			v.Set(reflect.New(t.Elem()))
@@ -62,53 +62,39 @@ func showsAbsence(t reflect.Type) bool {
 	return kind == reflect.Pointer || kind == reflect.Interface || kind == reflect.Slice || kind == reflect.Map || t.Size() == 0
 }
 
-// forNone returns the decoder for a field whose value is nil.
-func (d decoder) forNone(f field) decoder {
-	d.rules.Zeros = d.rules.Zeros || f.omitEmpty || f.omitZero
+// forNone returns the decoder for a value that is nil. f is its field, if it has one.
+func (d decoder) forNone(f *field) decoder {
+	d.rules.Zeros = d.rules.Zeros || (f != nil && (f.omitEmpty || f.omitZero))
 	return d
 }
 
-// missing refuses a struct of type t that lacks a field which the rules want.
-func (d decoder) missing(t reflect.Type, fields []field, seen []rank) error {
+// missing refuses a struct that lacks a field which the rules want.
+func (d decoder) missing(fields []field, seen []rank) error {
 	isExact := d.rules.Strict || d.rules.Complete
 	if d.rules.Zeros && !isExact {
 		return nil
 	}
-	for i, f := range fields {
-		switch {
-		case seen[i] != unseen || !f.required(t):
+	for i, given := range seen {
+		switch f := &fields[i]; {
+		case given != unseen || !f.required:
 		case isExact:
 			return within(faultf("it's missing"), f.name)
-		case !f.mayBeAbsent(t):
+		case !f.showsAbsence:
 			return within(faultf("it's missing"+waysToZero), f.name)
 		}
 	}
 	return nil
 }
 
-// mayBeAbsent reports whether the field's type shows that a value is absent, or an embedded pointer on the way to it does.
-func (f field) mayBeAbsent(t reflect.Type) bool {
-	for _, i := range f.index {
-		t = t.Field(i).Type
-		if showsAbsence(t) {
-			return true
-		}
-	}
-	return false
-}
-
 // skipsGap reads a NaN, as pandas has for a gap, if the pointer's type has no such value.
 func (d decoder) skipsGap(pointer reflect.Type) bool {
 	to := pointedTo(pointer).Kind()
-	if k, err := d.kind(); err != nil || k != kindFloat64 || (to > reflect.Uint64 && to != reflect.String) {
+	f, size := floatAt(d.data[d.at:])
+	if !math.IsNaN(f) || (to > reflect.Uint64 && to != reflect.String) {
 		return false
 	}
-	start := d.offset()
-	if f, err := d.in.DecodeFloat64(); err == nil && math.IsNaN(f) {
-		return true
-	}
-	_, _ = d.src.Seek(int64(start), io.SeekStart) // it was there before
-	return false
+	d.at += size
+	return true
 }
 
 // checkRank refuses an array that has other dimensions than a variable of type t, also an empty array.

@@ -10,7 +10,7 @@ import (
 // encoding/json doesn't know, and writes a time.Duration as seconds. It's for the MarshalJSON methods that
 // `snakepit gen go` writes. A union without a value is null.
 func MarshalStruct(v any) ([]byte, error) {
-	if value := reflect.ValueOf(v); formOf(value.Type()).union && value.IsZero() {
+	if value := reflect.ValueOf(v); planOf(value.Type()).union && value.IsZero() {
 		return []byte("null"), nil
 	}
 	data, err := Encode(v)

@@ -50,6 +50,8 @@ func (c Column) Len() int {
 		}
 	case []any:
 		return len(v)
+	case encodedList:
+		return v.n
 	}
 	return 0
 }
@@ -88,7 +90,7 @@ func (c Column) zone() *time.Location {
 	if !found || !hasZone {
 		return nil
 	}
-	if zone := location(name); zone != nil {
+	if zone := location([]byte(name)); zone != nil {
 		return zone
 	}
 	return time.UTC
@@ -132,7 +134,7 @@ func (e *encoder) table(t Table) error {
 	if err := t.check(); err != nil {
 		return err
 	}
-	return e.nested(codeTable, func(e *encoder) error {
+	return e.nested(codeTable, func() error {
 		return e.list([]any{t.Kind, columnsToWire(t.Index), columnsToWire(t.Columns)})
 	})
 }
@@ -145,8 +147,8 @@ func columnsToWire(columns []Column) []any {
 	return out
 }
 
-// table reads a table. It's one container, also for the names of its columns.
-func (p parser) table(data []byte) (Table, error) {
+// table reads a table. It's one container, also for the names of its columns. cells reads a column's elements.
+func (p parser) table(data []byte, cells func(parser) (any, error)) (Table, error) {
 	in := p.inside(data)
 	if err := in.enter(); err != nil {
 		return Table{}, err
@@ -156,8 +158,8 @@ func (p parser) table(data []byte) (Table, error) {
 		return Table{}, faultf("malformed table")
 	}
 	kind, err1 := in.string()
-	index, err2 := in.columns()
-	columns, err3 := in.columns()
+	index, err2 := in.columns(cells)
+	columns, err3 := in.columns(cells)
 	if err := errors.Join(err1, err2, err3, in.end()); err != nil {
 		return Table{}, err
 	}
@@ -165,14 +167,14 @@ func (p parser) table(data []byte) (Table, error) {
 	return t, t.check()
 }
 
-func (p parser) columns() ([]Column, error) {
+func (p parser) columns(cells func(parser) (any, error)) ([]Column, error) {
 	n, err := p.arrayLen()
 	if err != nil {
 		return nil, err
 	}
 	out := make([]Column, 0, min(n, firstCap))
 	for i := range n {
-		c, err := p.column()
+		c, err := p.column(cells)
 		if err != nil {
 			return nil, atIndex(err, i)
 		}
@@ -181,7 +183,7 @@ func (p parser) columns() ([]Column, error) {
 	return out, nil
 }
 
-func (p parser) column() (c Column, err error) {
+func (p parser) column(cells func(parser) (any, error)) (c Column, err error) {
 	if n, err := p.arrayLen(); err != nil || n != 3 {
 		return c, faultf("malformed column")
 	}
@@ -191,7 +193,7 @@ func (p parser) column() (c Column, err error) {
 	if c.Type, err = p.string(); err != nil {
 		return c, err
 	}
-	if c.Values, err = p.any(); err != nil {
+	if c.Values, err = cells(p); err != nil {
 		return c, within(err, keyText(c.Name))
 	}
 	return c, nil

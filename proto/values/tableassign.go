@@ -17,12 +17,22 @@ func (t Table) Decode(out any) error {
 }
 
 // table reads a table into rows, columns, or what a map fits.
-func (d decoder) table(data []byte, v reflect.Value) error {
-	t, err := d.parser().table(data)
+func (d decoder) table(data []byte, p *plan, v reflect.Value) error {
+	cells := parser.any
+	if isSequence(p.t) && isRecord(pointedTo(p.elem.t)) {
+		cells = parser.encodedCells
+	}
+	t, err := d.parser().table(data, cells)
 	if err != nil {
 		return err
 	}
 	return d.assignTable(t, v)
+}
+
+// isRecord reports whether a row of type t is a struct with a field for each column.
+func isRecord(t reflect.Type) bool {
+	p := planOf(t)
+	return t.Kind() == reflect.Struct && !isOurs(t) && p.read == byKind && !p.tuple && !p.union && p.rest == nil
 }
 
 func (d decoder) assignTable(t Table, v reflect.Value) error {
@@ -35,15 +45,15 @@ func (d decoder) assignTable(t Table, v reflect.Value) error {
 		return nil
 	case v.Kind() == reflect.Interface:
 		return assign(t.untyped(), v)
-	case t.Kind == pandasSeries && isSequence(v):
+	case t.Kind == pandasSeries && isSequence(v.Type()):
 		return d.assignColumn(t.Columns[0], v)
-	case isSequence(v):
+	case isSequence(v.Type()):
 		return d.assignRows(t, v)
 	case t.Kind == pandasSeries:
 		return d.assignAny(t.plain(), v)
 	case v.Kind() == reflect.Struct && !isOurs(v.Type()):
 		return d.assignColumns(t, v)
-	case v.Kind() == reflect.Map && isSequence(reflect.New(v.Type().Elem()).Elem()):
+	case v.Kind() == reflect.Map && isSequence(v.Type().Elem()):
 		return d.assignColumnMap(t, v)
 	}
 	return d.assignAny(t.plain(), v)
@@ -57,11 +67,11 @@ func (d decoder) takesSeriesAsFrame(series Table, t reflect.Type) bool {
 	}
 	if t.Kind() == reflect.Slice {
 		row := pointedTo(t.Elem())
-		return !isOurs(row) && d.find(formOf(row).fields, name) >= 0
+		return !isOurs(row) && d.find(planOf(row), name) >= 0
 	}
-	fields := formOf(t).fields
-	i := d.find(fields, name)
-	return i >= 0 && t.FieldByIndex(fields[i].index).Type.Kind() == reflect.Slice
+	p := planOf(t)
+	i := d.find(p, name)
+	return i >= 0 && p.fields[i].of.t.Kind() == reflect.Slice
 }
 
 // assignAny sets a variable to a value that may hold maps, which [assign] doesn't take apart.
@@ -73,7 +83,7 @@ func (d decoder) assignAny(value any, v reflect.Value) error {
 			return assign(value, v)
 		}
 	case nil:
-		return d.none(v)
+		return d.none(planOf(v.Type()), v)
 	default:
 		return assign(value, v)
 	}
@@ -81,7 +91,7 @@ func (d decoder) assignAny(value any, v reflect.Value) error {
 	if err != nil {
 		return err
 	}
-	return decoder{newReader(data, d.depth), d.rules}.value(v)
+	return decoder{newReader(data, d.depth), d.rules}.value(planOf(v.Type()), v)
 }
 
 // assignColumn sets a slice to the cells of a column. A missing cell is nil, as in a row.
@@ -90,51 +100,44 @@ func (d decoder) assignColumn(c Column, v reflect.Value) error {
 	if a, ok := c.Values.(Array); ok && !takesGaps && !strings.Contains("mM", a.DType[1:2]) {
 		return assign(a, v)
 	}
-	at := c.at()
-	return fill(v, c.Len(), func(i int, element reflect.Value) error { return d.assignAny(at(i), element) })
+	p, cells := planOf(v.Type()), d.cellsOf(c)
+	return fill(p, v, c.Len(), func(row int, element reflect.Value) error { return d.cell(cells, row, p.elem.plan(), nil, element) })
 }
 
 // assignRows sets one element for each row: a struct or a map by the columns' names, or a slice of cells.
 func (d decoder) assignRows(t Table, v reflect.Value) error {
-	element := pointedTo(v.Type().Elem())
-	t = d.withLabels(t, element)
-	if element.Kind() != reflect.Struct || isOurs(element) || readsItself(element) {
-		return d.assignAny(t.records(isSequence(reflect.New(element).Elem())), v)
+	p := planOf(pointedTo(v.Type().Elem()))
+	t = d.withLabels(t, p.t)
+	if !isRecord(p.t) {
+		return d.assignAny(t.records(isSequence(p.t) || (p.tuple && p.read == byKind)), v)
 	}
-	if form := formOf(element); form.tuple || form.union || form.rest != nil {
-		return d.assignAny(t.records(form.tuple), v)
-	}
-	fields := fieldsOf(element)
-	if err := d.missingColumn(t, element, fields); err != nil && t.Len() > 0 {
+	if err := d.missingColumn(t, p); err != nil && t.Len() > 0 {
 		return err
 	}
-	cells := make([]func(int) any, len(fields))
+	columns := make([]*cellReader, len(p.fields))
 	for _, c := range t.Columns {
 		name, _ := c.Name.(string)
-		i := d.find(fields, name)
-		switch {
-		case i >= 0:
-			cells[i] = c.at()
-		case d.rules.Strict:
+		if i := d.find(p, name); i >= 0 {
+			columns[i] = d.cellsOf(c)
+		} else if d.rules.Strict {
 			return within(faultf("there's no such field"), keyText(c.Name))
 		}
 	}
-	return fill(v, t.Len(), func(row int, element reflect.Value) error {
-		element = target(element)
-		for i, at := range cells {
-			if at == nil {
-				continue
-			}
-			cell, in := at(row), d
-			if cell == nil {
-				in = d.forNone(fields[i])
-			}
-			if err := in.assignAny(cell, fieldAt(element, fields[i].index)); err != nil {
-				return within(err, fields[i].name)
-			}
+	return fill(planOf(v.Type()), v, t.Len(), func(row int, element reflect.Value) error { return d.assignRow(columns, row, p, target(element)) })
+}
+
+// assignRow sets the fields of a struct. columns has nil for a field without a column.
+func (d decoder) assignRow(columns []*cellReader, row int, p *plan, v reflect.Value) error {
+	for i, cells := range columns {
+		if cells == nil {
+			continue
 		}
-		return nil
-	})
+		f := &p.fields[i]
+		if err := d.cell(cells, row, f.of.plan(), f, fieldAt(v, f.index)); err != nil {
+			return within(err, f.name)
+		}
+	}
+	return nil
 }
 
 // withLabels adds the labels, such as the keys of a groupby, as columns, unless zeros are allowed. A
@@ -149,7 +152,7 @@ func (d decoder) withLabels(t Table, into reflect.Type) Table {
 			c.Name = "index" // as by reset_index; integers are only the places of filtered rows
 		}
 		name, _ := c.Name.(string)
-		isWanted := takesAnyCell(into) || d.find(formOf(into).fields, name) >= 0
+		isWanted := takesAnyCell(into) || d.find(planOf(into), name) >= 0
 		isTaken := slices.ContainsFunc(t.Columns, func(o Column) bool { return strings.EqualFold(keyText(o.Name), keyText(name)) })
 		if name != "" && isWanted && !isTaken {
 			labels = append(labels, c)
@@ -171,15 +174,15 @@ func takesAnyCell(t reflect.Type) bool {
 }
 
 // missingColumn refuses a table without a column for a required field.
-func (d decoder) missingColumn(t Table, of reflect.Type, fields []field) error {
-	seen := make([]rank, len(fields))
+func (d decoder) missingColumn(t Table, p *plan) error {
+	seen := make([]rank, len(p.fields))
 	for _, c := range t.Columns {
 		name, _ := c.Name.(string)
-		if i := d.find(fields, name); i >= 0 {
-			seen[i] = rankOf(name, fields[i].aliases)
+		if i := d.find(p, name); i >= 0 {
+			seen[i] = rankOf(name, p.fields[i].aliases)
 		}
 	}
-	return d.missing(of, fields, seen)
+	return d.missing(p.fields, seen)
 }
 
 // target returns the value that a chain of pointers leads to, and allocates where a pointer is nil.
@@ -213,21 +216,21 @@ func (t Table) records(lists bool) []any {
 // assignColumns sets a struct's fields to whole columns.
 func (d decoder) assignColumns(t Table, v reflect.Value) error {
 	t = d.withLabels(t, v.Type())
-	fields := fieldsOf(v.Type())
-	if err := d.missingColumn(t, v.Type(), fields); err != nil {
+	p := planOf(v.Type())
+	if err := d.missingColumn(t, p); err != nil {
 		return err
 	}
 	for _, c := range t.Columns {
 		name, _ := c.Name.(string)
-		i := d.find(fields, name)
+		i := d.find(p, name)
 		if i < 0 {
 			if d.rules.Strict {
 				return within(faultf("there's no such field"), keyText(c.Name))
 			}
 			continue
 		}
-		field := fieldAt(v, fields[i].index)
-		if !isSequence(target(field)) { // a map from label to value, as in a table without a type
+		field := fieldAt(v, p.fields[i].index)
+		if !isSequence(target(field).Type()) { // a map from label to value, as in a table without a type
 			if err := d.assignAny(labelled(t.labels(), c), field); err != nil {
 				return within(err, name)
 			}

@@ -138,13 +138,22 @@ func areUnique(labels []any) bool {
 // unordered converts m to a Go map if all its keys are strings, as happens to any other map. Otherwise
 // it returns m.
 func unordered(m Map) any {
+	if out, ok := textMap(m); ok {
+		return out
+	}
+	return m
+}
+
+func textMap(m Map) (map[string]any, bool) {
+	for _, entry := range m {
+		if _, ok := entry.Key.(string); !ok {
+			return nil, false
+		}
+	}
 	out := make(map[string]any, len(m))
 	for _, entry := range m {
-		key, ok := entry.Key.(string)
-		if !ok {
-			return m
-		}
+		key, _ := entry.Key.(string)
 		out[key] = entry.Value
 	}
-	return out
+	return out, true
 }

@@ -40,9 +40,14 @@ type Decimal string
 type UUID [16]byte //nolint:recvcheck // only reading text changes it
 
 // String is the usual form: 00112233-4455-6677-8899-aabbccddeeff.
-func (u UUID) String() string {
-	h := hex.EncodeToString(u[:])
-	return h[:8] + "-" + h[8:12] + "-" + h[12:16] + "-" + h[16:20] + "-" + h[20:]
+func (u UUID) String() string { return string(u.append(make([]byte, 0, 36))) }
+
+func (u UUID) append(b []byte) []byte {
+	b = hex.AppendEncode(b, u[:4])
+	for i := 4; i < 10; i += 2 {
+		b = hex.AppendEncode(append(b, '-'), u[i:i+2])
+	}
+	return hex.AppendEncode(append(b, '-'), u[10:])
 }
 
 // MarshalText is String.

@@ -13,35 +13,31 @@ import (
 
 // self reads into a type that reads itself. If its method refuses a map, the map is read as
 // the type's fields, because the sender may have written those fields.
-func (d decoder) self(k kind, v reflect.Value) error {
-	start := d.offset()
+func (d decoder) self(p *plan, k kind, v reflect.Value) error {
+	start := d.at
 	got, err := parser{d.reader, true}.any()
 	if err != nil {
 		return err
 	}
 	err = assign(got, v)
-	if err == nil || k != kindMap || len(formOf(v.Type()).fields) == 0 {
+	if err == nil || k != kindMap || len(p.fields) == 0 {
 		return err
 	}
-	end := d.offset()
-	if _, seekErr := d.src.Seek(int64(start), 0); seekErr != nil {
-		return err
-	}
+	end := d.at
+	d.at = start
 	v.SetZero()
-	if d.structure(v) == nil {
+	if d.structure(p, k, v) == nil {
 		return nil
 	}
-	if _, seekErr := d.src.Seek(int64(end), 0); seekErr != nil {
-		return err
-	}
+	d.at = end
 	return err
 }
 
 // setNil sets v to its zero value. Like encoding/json, it passes null to an UnmarshalJSON method,
 // because a type may distinguish null from an absent value.
-func setNil(v reflect.Value) {
+func setNil(p *plan, v reflect.Value) {
 	v.SetZero()
-	if !readsItself(v.Type()) || formOf(v.Type()).read != byJSON {
+	if p.read != byJSON {
 		return
 	}
 	u, ok := v.Addr().Interface().(json.Unmarshaler)
@@ -61,7 +57,7 @@ func assignSelf(got any, v reflect.Value) error {
 	if v.Type() == reflect.TypeFor[json.Number]() {
 		return assignNumber(got, v)
 	}
-	if formOf(v.Type()).read == byAtomic {
+	if planOf(v.Type()).read == byAtomic {
 		return assignAtomic(got, v)
 	}
 	err := unmarshal(got, v)
@@ -182,12 +178,8 @@ func eachPlain(items []any, zone string) []any {
 	return out
 }
 
-// quoted reads a field whose tag says ",string"; a number or bool is taken, too.
+// quoted reads a field whose tag says ",string" from a text.
 func (d decoder) quoted(v reflect.Value) error {
-	k, err := d.kind()
-	if err != nil || k != kindString {
-		return d.value(v)
-	}
 	text, err := d.string()
 	if err != nil {
 		return err
@@ -203,9 +195,9 @@ func (d decoder) quoted(v reflect.Value) error {
 }
 
 // key reads a key of a Go map, as [encoder.key] writes it.
-func (d decoder) key(v reflect.Value) error {
-	if v.Kind() == reflect.Struct || !readsItself(v.Type()) {
-		return d.value(v)
+func (d decoder) key(p *plan, v reflect.Value) error {
+	if v.Kind() == reflect.Struct || p.read == byKind {
+		return d.value(p, v)
 	}
 	got, err := d.parser().any()
 	if err != nil || got == nil {
