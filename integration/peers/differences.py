@@ -91,12 +91,6 @@ RESULTS = [
     ),
     Row("a time in UTC", "ends in `+00:00`", "ends in `Z`", "ends in `Z`"),
     Row(
-        "a time in a zone of `zoneinfo`",
-        "has the name after the offset, as in `+01:00[Europe/Berlin]` (RFC 9557)",
-        "only the offset",
-        "as FastAPI",
-    ),
-    Row(
         "`timedelta` in a result",
         "seconds, such as `90.0`",
         '`"PT1M30S"`',

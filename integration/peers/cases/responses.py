@@ -299,7 +299,7 @@ def moments_in_utc() -> Moments:
     return Moments(at=[NOON.astimezone(dt.UTC)], clock=dt.time(8, 30, tzinfo=dt.UTC))
 
 
-@case(differs("a time in a zone of `zoneinfo`", "2024-02-29T12:30:00+01:00[Europe/Berlin]"))
+@case()
 def time_in_a_zone() -> dt.datetime:
     return dt.datetime(2024, 2, 29, 12, 30, tzinfo=ZoneInfo("Europe/Berlin"))
 
