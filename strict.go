@@ -11,14 +11,14 @@ import (
 )
 
 // AllowZeros lets None and a missing field leave any Go variable zero, as encoding/json does. Without an option they fit
-// only a pointer, an interface, a slice, a map, and a field that is marked omitempty or omitzero. Elsewhere the call fails
+// only a pointer, an interface, and a field that is marked omitempty or omitzero; None also fits a slice and a map. Elsewhere the call fails
 // with invalid_result, although the tool has run. AllowZeros undoes an earlier [Complete] or [Strict].
 func AllowZeros() CallOption {
 	return func(o *CallOptions) { o.Rules.Zeros, o.Rules.Complete, o.Rules.Strict = true, false, false }
 }
 
-// Complete is stricter than the default. A call also fails with invalid_result where its result, or a chunk, lacks a
-// slice or a map, or where None comes for a variable that is neither a pointer nor an interface. A field may be
+// Complete is stricter than the default. A call also fails with invalid_result where its result, or a chunk,
+// has None for a variable that is neither a pointer nor an interface. A field may be
 // missing if it's a pointer, an interface, or marked omitempty or omitzero. A name in a tag must match in case.
 // The tool has run by then. Generated clients always set this option.
 func Complete() CallOption { return func(o *CallOptions) { o.Rules.Complete = true } }

@@ -66,6 +66,11 @@ func fieldsOf(t reflect.Type) []field {
 	return out
 }
 
+// showsAbsence reports whether a type's zero can't be taken for a value. A nil slice or map reads as an empty one.
+func showsAbsence(t reflect.Type) bool {
+	return t.Kind() == reflect.Pointer || t.Kind() == reflect.Interface || t.Size() == 0
+}
+
 func isBehindPointer(t reflect.Type, index []int) bool {
 	for _, i := range index[:len(index)-1] {
 		if t = t.Field(i).Type; t.Kind() == reflect.Pointer {

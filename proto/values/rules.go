@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// Rules say how closely a value must fit its variable. The zero value is the rule for results: nil and a missing field
-// fit only a pointer, an interface, a slice, a map, and a field that is marked omitempty or omitzero.
+// Rules say how closely a value must fit its variable. The zero value is the rule for results: a field may be missing
+// only if it's a pointer or an interface, or is marked omitempty or omitzero. nil fits those, and also a slice and a map.
 type Rules struct {
 	Owned  bool // the caller gives the data away, as to [DecodeOwned]
 	Zeros  bool // nil and a missing field leave any variable zero, as for [Decode]; Strict and Complete go before it
@@ -47,7 +47,7 @@ func (d decoder) none(p *plan, v reflect.Value) error {
 		}
 	case d.rules.Complete:
 		return faultf("expected %s, got None; if the value may be None, its hint needs `| None` and Go a pointer", nameOf(t))
-	case d.rules.Zeros, showsAbsence(t):
+	case d.rules.Zeros, takesNone(t):
 	case d.rules.Strict:
 		return faultf("expected %s, got None; send a value, or let the Go tool take a pointer", nameOf(t))
 	default:
@@ -56,10 +56,9 @@ func (d decoder) none(p *plan, v reflect.Value) error {
 	return nil
 }
 
-// showsAbsence reports whether a type's zero can't be taken for a value. That of struct{} is its only value.
-func showsAbsence(t reflect.Type) bool {
-	kind := t.Kind()
-	return kind == reflect.Pointer || kind == reflect.Interface || kind == reflect.Slice || kind == reflect.Map || t.Size() == 0
+// takesNone reports whether a type's zero stands for nil. That of struct{} is its only value.
+func takesNone(t reflect.Type) bool {
+	return t.Kind() == reflect.Slice || t.Kind() == reflect.Map || t.Size() == 0
 }
 
 // forNone returns the decoder for a value that is nil. f is its field, if it has one.

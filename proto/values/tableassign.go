@@ -215,9 +215,10 @@ func (t Table) records(lists bool) []any {
 
 // assignColumns sets a struct's fields to whole columns.
 func (d decoder) assignColumns(t Table, v reflect.Value) error {
+	isBlank := len(t.Columns) == 0 && !d.rules.Complete && !d.rules.Strict // as a frame of no records is
 	t = d.withLabels(t, v.Type())
 	p := planOf(v.Type())
-	if err := d.missingColumn(t, p); err != nil {
+	if err := d.missingColumn(t, p); err != nil && !isBlank {
 		return err
 	}
 	for _, c := range t.Columns {
