@@ -108,7 +108,7 @@ func Withdraw(ctx context.Context, sp Caller, name string) error {
 }
 
 // EncodeArgs encodes the arguments of a call: a struct or a map with string keys;
-// nil means none.
+// nil means none. It refuses a struct that has fields, and exports none.
 func EncodeArgs(in any) ([]byte, error) {
 	first, more, err := EncodeArgsInParts(in)
 	if more == nil {
@@ -121,6 +121,9 @@ func EncodeArgs(in any) ([]byte, error) {
 func EncodeArgsInParts(in any) (first []byte, more [][]byte, err error) {
 	if in == nil {
 		in = map[string]any{}
+	}
+	if err := checkExported(in); err != nil {
+		return nil, nil, err
 	}
 	first, more, err = values.EncodeParts(in)
 	if err != nil {
