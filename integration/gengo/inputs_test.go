@@ -87,6 +87,7 @@ func TestDecodedInputMeansWhatItMeansToTheHTTPRoute(t *testing.T) {
 		meeting(`"turns":[],"ticket":{"id":1}`),
 		meeting(`"turns":[],"agenda":{"first_item":"tea"}`),
 		meeting(`"turns":[],"agenda":{"firstItem":"tea"}`),
+		meeting(`"turns":[],"agenda":{"first":"tea"}`),
 	} {
 		var args hints.MinutesArgs
 		must(t, values.UnmarshalInput([]byte(body), &args))
@@ -112,6 +113,8 @@ func TestDecodedInputMeansWhatItMeansToTheHTTPRoute(t *testing.T) {
 		meeting(`"turns":[],"size":[1]`):                                "$.meeting.size",
 		`{"meeting":{"started_at":"soon","chairName":null,"turns":[]}}`: "$.meeting.started_at",
 		meeting(`"turns":[]},"MaxWords":5,"seat":{`):                    "$.maxWords",
+		meeting(`"turns":[]},"maxwrds":5,"seat":{`):                     "$.maxwrds",
+		meeting(`"turns":[]},"seat":{"rwo":1`):                          "$.seat.rwo",
 	} {
 		err := values.UnmarshalInput([]byte(body), new(hints.MinutesArgs))
 		equal(t, strings.Join(faultPaths(err), " "), paths)

@@ -151,6 +151,9 @@ func (f *file) structCode(t *tooltypes.Type, name, place string, taken []*toolty
 		tag := tagOf(t, field, goType, keyMarks(t, i, taken))
 		fmt.Fprintf(&fields, "%s%s %s `%s`\n", comment(field.Doc+"\n"+noteOn(field, goType)), fieldName, goType, tag)
 	}
+	if len(t.Fields) == 0 && ignoresKeys(t, taken) {
+		fields.WriteString("_ struct{} `snakepit:\"open\"`\n")
+	}
 	if t.Rest != nil {
 		rest := names.claim("Extra")
 		fmt.Fprintf(&fields, "// %[1]s has all other keys.\n%[1]s map[string]%s `json:\"-\" snakepit:\"rest\"`\n", rest, f.typeOf(t.Rest, place+rest))

@@ -50,6 +50,7 @@
 // in a struct of your own, since embedding would pass its methods on.
 //
 // A field of a struct that a tool takes is read from each key that the worker reads for it, by values.UnmarshalInput and in a job's record.
+// UnmarshalInput refuses an unknown key unless the tool ignores it there, as a pydantic model does by default.
 //
 // # Optional values
 //

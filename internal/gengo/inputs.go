@@ -13,28 +13,34 @@ import (
 type inputs map[string][]*tooltypes.Type
 
 func inputsOf(methods []*method) inputs {
-	found, seen := inputs{}, map[*tooltypes.Type]bool{}
-	var add func(*tooltypes.Type)
-	add = func(t *tooltypes.Type) {
+	found := inputs{}
+	for _, m := range methods {
+		eachInput(m.types, found.add)
+	}
+	return found
+}
+
+// eachInput visits each type inside a tool's arguments and chunks once.
+func eachInput(types *tooltypes.Signature, visit func(*tooltypes.Type)) {
+	seen := map[*tooltypes.Type]bool{}
+	var walk func(*tooltypes.Type)
+	walk = func(t *tooltypes.Type) {
 		t = t.Resolved()
 		if seen[t] {
 			return
 		}
 		seen[t] = true
-		found.add(t)
+		visit(t)
 		for _, part := range t.Parts() {
-			add(part)
+			walk(part)
 		}
 	}
-	for _, m := range methods {
-		for _, part := range m.types.Args.Parts() {
-			add(part)
-		}
-		if m.types.Input != nil {
-			add(m.types.Input)
-		}
+	for _, part := range types.Args.Parts() {
+		walk(part)
 	}
-	return found
+	if types.Input != nil {
+		walk(types.Input)
+	}
 }
 
 // add notes t under the identity of its Go type, which for a union is that of its options other than None.
@@ -47,7 +53,8 @@ func (in inputs) add(t *tooltypes.Type) {
 	in[key] = append(in[key], t)
 }
 
-// keyMarks returns the parts of a tag that say from which other keys field i of t is read.
+// keyMarks returns the parts of a tag that say from which other keys field i of t is read. The first field also says
+// whether unknown keys are ignored.
 func keyMarks(t *tooltypes.Type, i int, taken []*tooltypes.Type) (marks []string) {
 	for _, key := range otherKeys(t, i, taken) {
 		marks = append(marks, "alias="+url.QueryEscape(key))
@@ -55,6 +62,9 @@ func keyMarks(t *tooltypes.Type, i int, taken []*tooltypes.Type) (marks []string
 	if class := slices.IndexFunc(taken, hasClash); class >= 0 {
 		field := taken[class].Fields[i]
 		marks = append(marks, "name="+url.QueryEscape(cmp.Or(field.Name, field.Key)))
+	}
+	if i == 0 && ignoresKeys(t, taken) {
+		marks = append(marks, "open")
 	}
 	return marks
 }

@@ -66,6 +66,7 @@ func newMethod(t snakepit.Tool) (*method, error) {
 	if err != nil {
 		return nil, err
 	}
+	markClosed(types, t.InputSchema)
 	bare, err := tooltypes.Bare(source)
 	return &method{tool: t, types: types, bare: bare}, err
 }

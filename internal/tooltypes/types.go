@@ -65,7 +65,7 @@ type Type struct {
 	Fields  []Field  `json:"fields,omitempty"`
 	Rest    *Type    `json:"rest,omitempty"`    // of a struct's other keys; nil: it has none
 	Ordered bool     `json:"ordered,omitempty"` // the struct may come as a tuple
-	Closed  bool     `json:"closed,omitempty"`  // in Signature.Input: a chunk with an unknown key is refused
+	Closed  bool     `json:"closed,omitempty"`  // an unknown key is refused; a worker says so only of Signature.Input
 	Members []Member `json:"members,omitempty"`
 
 	target *Type // what Ref leads to

@@ -23,6 +23,8 @@ type jsonReader struct {
 	isInput bool     // the rules are those of [UnmarshalInput]
 	path    []string // the segments that lead to the value that is being read
 	faults  errdefs.Faults
+
+	hasUnknown bool // a fault is an unknown key
 }
 
 // span is a json.RawMessage that shares the memory of the text that json.Unmarshal has got, so no level copies its parts.
@@ -265,6 +267,22 @@ func (r *jsonReader) object(text []byte, v reflect.Value, form *plan) {
 	}
 	if form.rest != nil {
 		r.rest(entries, others, v.FieldByIndex(form.rest))
+	} else if r.isInput && !form.open {
+		r.refuseUnknown(entries, others, form.fields)
+	}
+}
+
+// refuseUnknown notes the keys that no field has. A key that stands for a missing field in another case has its fault already.
+func (r *jsonReader) refuseUnknown(entries map[string]span, keys []string, fields []field) {
+	for _, key := range keys {
+		isMiscased := slices.ContainsFunc(fields, func(f field) bool {
+			_, isGiven := keyIn(entries, f)
+			return !isGiven && strings.EqualFold(key, f.name)
+		})
+		if !isMiscased {
+			r.hasUnknown = true
+			r.refuse(keySegment(key), "there's no such field")
+		}
 	}
 }
 

@@ -12,6 +12,7 @@ type layout struct {
 	tuple   bool  // the fields travel by their place
 	ordered bool  // the fields may come by their place
 	union   bool  // each field points to a struct, and the one that is set travels
+	open    bool  // an input may have unknown keys
 	rest    []int // the index of the map for all other keys; nil: the struct has none
 }
 
@@ -30,6 +31,7 @@ func structLayout(t reflect.Type) (l layout) {
 		marks := marksOf(sf)
 		l.tuple = l.tuple || marks.Has("item")
 		l.ordered = l.ordered || l.tuple || marks.Has("ordered")
+		l.open = l.open || marks.Has("open")
 		l.union = l.union || marks.Has("option")
 		if marks.Has("rest") && sf.IsExported() && sf.Type.Kind() == reflect.Map && sf.Type.Key() == reflect.TypeFor[string]() {
 			l.rest = sf.Index

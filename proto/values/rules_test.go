@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -108,5 +109,25 @@ func TestRowsGetTheirLabels(t *testing.T) {
 	var maps []map[string]any
 	if err := (values.Rules{}).Decode(data, &maps); err != nil || len(maps) != 1 || maps[0]["city"] != "Oslo" {
 		t.Errorf("got %v, %v", maps, err)
+	}
+}
+
+func TestInputRefusesUnknownKeysUnlessItsStructIsOpen(t *testing.T) {
+	t.Parallel()
+	var args struct {
+		DryRun bool    `json:"dry_run,omitzero"`
+		Rows   []total `json:"rows"`
+		Model  struct {
+			N int `json:"n" snakepit:"open"`
+		} `json:"model"`
+	}
+	text := []byte(`{"dryrun": true, "rows": [{"n": 1, "N": 2}], "model": {"n": 1, "m": 2}}`)
+	err := values.UnmarshalInput(text, &args)
+	faults := errdefs.FaultsOf(err).List
+	if len(faults) != 2 || faults[0].Path != "$.rows[0].N" || faults[1].Path != "$.dryrun" || !strings.Contains(errdefs.Of(err).Hint, "gen go") {
+		t.Errorf("got %v, %v", err, faults)
+	}
+	if err := values.UnmarshalStruct(text, &args); err != nil {
+		t.Errorf("as a result: %v", err)
 	}
 }

@@ -32,7 +32,8 @@ func UnmarshalStruct(text []byte, out any) error {
 }
 
 // UnmarshalInput reads JSON into out, a pointer to a generated struct that a tool takes. As the tool's HTTP route does, it refuses a
-// missing required field, null for a required value that is neither optional nor a container, and a key in another case.
+// missing required field, null for a required value that is neither optional nor a container, a key in another case, and
+// an unknown key where the tool doesn't ignore it.
 //
 // Errors: invalid_arguments, with the paths for [errdefs.FaultsOf]. The error wraps the *[Error] of the first fault.
 func UnmarshalInput(text []byte, out any) error {
@@ -44,5 +45,8 @@ func UnmarshalInput(text []byte, out any) error {
 	first := r.firstFault()
 	e := errdefs.New(errdefs.InvalidArguments, "%v", first).Because(first)
 	e.Path, e.Faults = first.Path, &r.faults
+	if r.hasUnknown {
+		e.Hint = "leave the unknown key out; if the tool takes or ignores it, run `snakepit gen go` again"
+	}
 	return e
 }

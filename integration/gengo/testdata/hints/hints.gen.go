@@ -2666,7 +2666,7 @@ func (c *Client) jobResult(ctx context.Context, tool, id string, out any, opts [
 //
 // One Go type serves for the argument and the result.
 type Room struct {
-	Floor *int `json:"floor,omitzero" snakepit:"alias=level&alias=storey"`
+	Floor *int `json:"floor,omitzero" snakepit:"alias=level&alias=storey&open"`
 }
 
 // Box is the class Box.
@@ -2794,7 +2794,7 @@ func (v CatKind) IsMember() bool {
 // Cat is the class Cat.
 type Cat struct {
 	// It needn't be set.
-	Kind CatKind `json:"kind" snakepit:"const=cat"`
+	Kind CatKind `json:"kind" snakepit:"open&const=cat"`
 	Name string  `json:"name"`
 }
 
@@ -2806,7 +2806,7 @@ func (v *Cat) UnmarshalJSON(text []byte) error { return values.UnmarshalInput(te
 
 // Owner is the class Owner.
 type Owner struct {
-	Cats []Cat `json:"cats"`
+	Cats []Cat `json:"cats" snakepit:"open"`
 }
 
 // PagePart is the class Page Part.
@@ -2881,7 +2881,7 @@ func (v DogKind) IsMember() bool {
 // Dog is the class Dog.
 type Dog struct {
 	// It needn't be set.
-	Kind DogKind `json:"kind" snakepit:"const=dog"`
+	Kind DogKind `json:"kind" snakepit:"open&const=dog"`
 	Name string  `json:"name"`
 }
 
@@ -2982,7 +2982,7 @@ func (v *StrFloatTuple) UnmarshalJSON(text []byte) error { return values.Unmarsh
 //
 // Coords has the entries' indexes for each dimension, and Data their values.
 type SparseMatrix struct {
-	Shape  []int        `json:"shape"`
+	Shape  []int        `json:"shape" snakepit:"open"`
 	Coords [][]int      `json:"coords"`
 	Data   values.Array `json:"data"`
 }
@@ -3091,7 +3091,7 @@ type EchoAliasArgs struct {
 
 // UserInput is the class User.
 type UserInput struct {
-	FullName string      `json:"fullName" snakepit:"alias=full_name"`
+	FullName string      `json:"fullName" snakepit:"alias=full_name&open"`
 	Password string      `json:"password"`
 	Born     values.Date `json:"born"`
 	Joined   values.Date `json:"joined"`
@@ -3168,7 +3168,7 @@ type EchoBytesKeysArgs struct {
 
 // CheckedInput is the class Checked.
 type CheckedInput struct {
-	TopK int `json:"topK" snakepit:"alias=top_k"`
+	TopK int `json:"topK" snakepit:"alias=top_k&open"`
 }
 
 // EchoCheckedArgs has the arguments of [Client.EchoChecked].
@@ -3649,7 +3649,7 @@ func (v SpeechTurnType) IsMember() bool {
 // Speech is the class Speech.
 type Speech struct {
 	// It needn't be set.
-	TurnType    SpeechTurnType `json:"turnType" snakepit:"alias=turn_type&const=speech"`
+	TurnType    SpeechTurnType `json:"turnType" snakepit:"alias=turn_type&open&const=speech"`
 	SpeakerName *string        `json:"speakerName,omitzero" snakepit:"alias=speaker_name"`
 }
 
@@ -3679,7 +3679,7 @@ func (v PauseTurnType) IsMember() bool {
 // Pause is the class Pause.
 type Pause struct {
 	// It needn't be set.
-	TurnType PauseTurnType `json:"turnType" snakepit:"alias=turn_type&const=pause"`
+	TurnType PauseTurnType `json:"turnType" snakepit:"alias=turn_type&open&const=pause"`
 }
 
 // MarshalJSON writes the JSON that Python has for this type.
@@ -3702,18 +3702,18 @@ func (v *SpeechOrPause) UnmarshalJSON(text []byte) error { return values.Unmarsh
 
 // Agenda is the class Agenda.
 type Agenda struct {
-	FirstItem *string `json:"first_item,omitzero" snakepit:"alias=firstItem"`
+	FirstItem *string `json:"first_item,omitzero" snakepit:"alias=firstItem&open"`
 }
 
 // Ticket is the class Ticket.
 type Ticket struct {
-	ID       *int `json:"_id,omitzero" snakepit:"name=id"`
+	ID       *int `json:"_id,omitzero" snakepit:"name=id&open"`
 	External *int `json:"id,omitzero" snakepit:"alias=external&name=external"`
 }
 
 // Meeting is the class Meeting.
 type Meeting struct {
-	StartedAt time.Time        `json:"startedAt" snakepit:"alias=started_at"`
+	StartedAt time.Time        `json:"startedAt" snakepit:"alias=started_at&open"`
 	Turns     []SpeechOrPause  `json:"turns"`
 	ChairName *string          `json:"chairName" snakepit:"alias=chair_name&required"`
 	Room      *Room            `json:"room,omitzero"`
