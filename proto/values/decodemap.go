@@ -47,12 +47,19 @@ func (d decoder) mapEntries(p *plan, m reflect.Value, entries entryList) error {
 	return nil
 }
 
-func (d decoder) entry(p *plan, key, element reflect.Value) error {
+func (d decoder) mapKey(p *plan, key reflect.Value) error {
 	if err := d.key(p.key.plan(), key); err != nil {
 		return within(err, "key")
 	}
 	if key.Kind() != reflect.String && !key.Comparable() {
 		return faultf("%s can't be the key of a Go map; a values.Map takes it", key.Type())
+	}
+	return nil
+}
+
+func (d decoder) entry(p *plan, key, element reflect.Value) error {
+	if err := d.mapKey(p, key); err != nil {
+		return err
 	}
 	if err := d.value(p.elem.plan(), element); err != nil {
 		return within(err, keyText(key.Interface()))

@@ -7,31 +7,34 @@ import (
 	"unicode/utf8"
 )
 
-func appendMap(b []byte, m Map) (_ []byte, err error) {
-	keys, ok := jsonKeys(m)
+func appendMap(b []byte, m Map) ([]byte, error) {
+	names, ok := jsonKeys(len(m), func(i int) any { return m[i].Key })
 	if !ok {
 		return appendPairs(b, m)
 	}
+	return appendMembers(b, names, func(b []byte, i int) ([]byte, error) { return appendJSON(b, m[i].Value) })
+}
+
+func appendMembers(b []byte, names []string, value func([]byte, int) ([]byte, error)) (_ []byte, err error) {
 	b = append(b, '{')
-	for i, entry := range m {
+	for i, name := range names {
 		if i > 0 {
-			b = append(b, ',')
+			b = append(withRoom(b), ',')
 		}
-		b = append(appendString(b, keys[i]), ':')
-		if b, err = appendJSON(b, entry.Value); err != nil {
-			return nil, within(err, keys[i])
+		if b, err = value(append(appendString(b, name), ':'), i); err != nil {
+			return nil, within(err, name)
 		}
 	}
 	return append(b, '}'), nil
 }
 
-// jsonKeys are the names that a map's keys have in an object. It reports false where a key has no
+// jsonKeys are the names that a map's n keys have in an object. It reports false where a key has no
 // name. It also does so where two keys have the same name, because most readers would keep only one
 // of them.
-func jsonKeys(m Map) ([]string, bool) {
-	keys := make([]string, len(m))
-	for i, entry := range m {
-		name, ok := jsonName(entry.Key)
+func jsonKeys(n int, key func(int) any) ([]string, bool) {
+	keys := make([]string, n)
+	for i := range keys {
+		name, ok := jsonName(key(i))
 		if !ok {
 			return nil, false
 		}

@@ -29,12 +29,6 @@ func (d decoder) table(data []byte, p *plan, v reflect.Value) error {
 	return d.assignTable(t, v)
 }
 
-// isRecord reports whether a row of type t is a struct with a field for each column.
-func isRecord(t reflect.Type) bool {
-	p := planOf(t)
-	return t.Kind() == reflect.Struct && !isOurs(t) && p.read == byKind && !p.tuple && !p.union && p.rest == nil
-}
-
 func (d decoder) assignTable(t Table, v reflect.Value) error {
 	if t.Kind == pandasSeries && d.takesSeriesAsFrame(t, v.Type()) {
 		t.Kind = pandasFrame
@@ -104,42 +98,6 @@ func (d decoder) assignColumn(c Column, v reflect.Value) error {
 	return fill(p, v, c.Len(), func(row int, element reflect.Value) error { return d.cell(cells, row, p.elem.plan(), nil, element) })
 }
 
-// assignRows sets one element for each row: a struct or a map by the columns' names, or a slice of cells.
-func (d decoder) assignRows(t Table, v reflect.Value) error {
-	p := planOf(pointedTo(v.Type().Elem()))
-	t = d.withLabels(t, p.t)
-	if !isRecord(p.t) {
-		return d.assignAny(t.records(isSequence(p.t) || (p.tuple && p.read == byKind)), v)
-	}
-	if err := d.missingColumn(t, p); err != nil && t.Len() > 0 {
-		return err
-	}
-	columns := make([]*cellReader, len(p.fields))
-	for _, c := range t.Columns {
-		name, _ := c.Name.(string)
-		if i := d.find(p, name); i >= 0 {
-			columns[i] = d.cellsOf(c)
-		} else if d.rules.Strict {
-			return within(faultf("there's no such field"), keyText(c.Name))
-		}
-	}
-	return fill(planOf(v.Type()), v, t.Len(), func(row int, element reflect.Value) error { return d.assignRow(columns, row, p, target(element)) })
-}
-
-// assignRow sets the fields of a struct. columns has nil for a field without a column.
-func (d decoder) assignRow(columns []*cellReader, row int, p *plan, v reflect.Value) error {
-	for i, cells := range columns {
-		if cells == nil {
-			continue
-		}
-		f := &p.fields[i]
-		if err := d.cell(cells, row, f.of.plan(), f, fieldAt(v, f.index)); err != nil {
-			return within(err, f.name)
-		}
-	}
-	return nil
-}
-
 // withLabels adds the labels, such as the keys of a groupby, as columns, unless zeros are allowed. A
 // struct gets those for which it has a field, and a map of any values all.
 func (d decoder) withLabels(t Table, into reflect.Type) Table {
@@ -194,23 +152,6 @@ func target(v reflect.Value) reflect.Value {
 		v = v.Elem()
 	}
 	return v
-}
-
-// records returns the rows as maps, or as lists of cells if lists is set.
-func (t Table) records(lists bool) []any {
-	rows := t.rows()
-	if lists {
-		return rows
-	}
-	for i, cells := range rows {
-		cells, _ := cells.([]any)
-		record := make(Map, len(t.Columns))
-		for j, c := range t.Columns {
-			record[j] = Entry{c.Name, cells[j]}
-		}
-		rows[i] = record
-	}
-	return rows
 }
 
 // assignColumns sets a struct's fields to whole columns.

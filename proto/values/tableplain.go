@@ -38,15 +38,19 @@ func (t Table) labels() []any {
 	return out
 }
 
-// plain converts the table to maps, for variables without a type. The result is a map of columns, and
-// each column maps the rows' labels to cells. If a label occurs twice, the labels get a list of their
-// own instead, so that no row is lost.
-func (t Table) plain() Map {
-	labels := t.labels()
+func (t Table) names() []any {
 	names := make([]any, len(t.Columns))
 	for i, c := range t.Columns {
 		names[i] = c.Name
 	}
+	return names
+}
+
+// plain converts the table to maps, for variables without a type. The result is a map of columns, and
+// each column maps the rows' labels to cells. If a label occurs twice, the labels get a list of their
+// own instead, so that no row is lost.
+func (t Table) plain() Map {
+	labels, names := t.labels(), t.names()
 	switch {
 	case t.Kind == polarsFrame:
 		out := make(Map, len(names))

@@ -112,6 +112,12 @@ func (w *jsonWriter) extension() error {
 		outer := w.descend(data)
 		n, err := w.enterArray()
 		return w.ascend(outer, w.object(entryList{n: n, arePairs: true}, err))
+	case codeTable:
+		t, err := w.parser().table(data, parser.any)
+		if err == nil {
+			w.out, err = appendTable(w.out, t)
+		}
+		return err
 	case codeNDArray, codeMemoryView, codePyArray:
 		return w.parsed(arrayView(code, data))
 	}
