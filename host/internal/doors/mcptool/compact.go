@@ -67,14 +67,15 @@ func isAttachment(block mcp.Content) bool {
 }
 
 // jsonOf returns a value as JSON, and attaches the files and the encoded data inside it.
-func (b *builder) jsonOf(value []byte) ([]byte, error) {
-	value, err := replaceFiles(value, b.attach)
-	if err != nil {
-		return nil, err
+func (b *builder) jsonOf(value []byte) (_ []byte, err error) {
+	if b.hasFiles(value) {
+		if value, err = replaceFiles(value, b.attach); err != nil {
+			return nil, err
+		}
 	}
 	text, err := b.convert(value)
 	hasForm := func(form string) bool { return bytes.Contains(text, []byte(form)) }
-	if err != nil || !slices.ContainsFunc([]string{`{"$array":`, `{"$arrow":`, `{"$ext":`}, hasForm) {
+	if err != nil || !slices.ContainsFunc([]string{`$array":`, `$arrow":`, `$ext":`}, hasForm) { // A search for a rare byte is quick.
 		return text, err
 	}
 	return encodedData.ReplaceAllFunc(text, b.attachData), nil

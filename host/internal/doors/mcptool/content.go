@@ -17,6 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/jsontool"
 	"github.com/snakepit-go/snakepit/internal/media"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/proto/values"
 )
 
 const typeJSON = "application/json"
@@ -192,7 +193,10 @@ type builder struct {
 }
 
 // conversion is a value and its JSON.
-type conversion struct{ value, text []byte }
+type conversion struct {
+	value, text []byte
+	hasFiles    bool
+}
 
 // convert returns a value as JSON, which mustn't be changed. The check, the text and the structured content of most
 // results are of the same value, so it keeps the last conversion.
@@ -202,13 +206,24 @@ func (b *builder) convert(value []byte) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		b.last = conversion{value, text}
+		b.last = conversion{value, text, hasFiles(value)}
 	}
 	return b.last.text, nil
 }
 
+// hasFiles is the function of that name, and needs no walk for the value that was converted last.
+func (b *builder) hasFiles(value []byte) bool {
+	if bytes.Equal(value, b.last.value) {
+		return b.last.hasFiles
+	}
+	return hasFiles(value)
+}
+
 // add adds the blocks of a value. A list with a file among its items gives blocks in the order of its items.
 func (b *builder) add(value []byte) error {
+	if !b.hasFiles(value) {
+		return b.addText(value)
+	}
 	if f, ok := fileOf(value); ok {
 		b.attach(f)
 		return nil
@@ -238,6 +253,9 @@ func isAttachedFile(value msgpack.RawMessage) bool {
 func (b *builder) addText(value []byte) error {
 	block := &mcp.TextContent{}
 	b.blocks = append(b.blocks, block)
+	if len(value) > 0 && msgpcode.IsString(value[0]) {
+		return values.Decode(value, &block.Text)
+	}
 	encoded, err := b.jsonOf(value)
 	if err != nil {
 		return err

@@ -50,18 +50,6 @@ func isBytes(value []byte) bool {
 	return code == extByteArray || (len(value) > 0 && msgpcode.IsBin(value[0]))
 }
 
-// extensionOf returns the code and the data of an extension. The code of any other value is zero.
-func extensionOf(value []byte) (code int8, data []byte) {
-	if len(value) == 0 || !msgpcode.IsExt(value[0]) {
-		return 0, nil
-	}
-	code, size, err := msgpack.NewDecoder(bytes.NewReader(value)).DecodeExtHeader()
-	if err != nil || size > len(value) {
-		return 0, nil
-	}
-	return code, value[len(value)-size:]
-}
-
 func (f file) isMedia() bool {
 	return strings.HasPrefix(f.mediaType, "image/") || strings.HasPrefix(f.mediaType, "audio/")
 }
@@ -111,37 +99,35 @@ func (f file) isText() bool {
 	return isTextType || (len(f.Content) > 0 && !isDocument && !bytes.ContainsFunc(f.Content, isControl))
 }
 
+// hasFiles reports whether a well-formed value has a File or bytes anywhere inside.
+func hasFiles(value []byte) bool {
+	for token := range tokens(value) {
+		switch code := token[0]; {
+		case msgpcode.IsBin(code), code == fileHead[0] && len(token) > 1:
+			return true
+		case msgpcode.IsExt(code):
+			if ext, data := extensionOf(token); ext == extByteArray || (holdsValues(ext) && hasFiles(data)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func holdsValues(ext int8) bool {
+	return ext == extTuple || ext == extSet || ext == extFrozenSet || ext == extMap || ext == extTable
+}
+
 // replaceFiles returns a copy of a value in which the content of each attached file is the text that
 // replace returns. The value must be well formed.
 func replaceFiles(value []byte, replace func(file) string) ([]byte, error) {
 	var out bytes.Buffer
-	in := bytes.NewReader(value)
-	d := msgpack.NewDecoder(in)
-	for in.Len() > 0 {
-		rest := value[len(value)-in.Len():]
-		if err := skipToken(d, rest); err != nil {
-			return nil, err
-		}
-		if err := writeToken(&out, rest[:len(rest)-in.Len()], replace); err != nil {
+	for token := range tokens(value) {
+		if err := writeToken(&out, token, replace); err != nil {
 			return nil, err
 		}
 	}
 	return out.Bytes(), nil
-}
-
-// skipToken reads the head of a list or a map, or else one whole value. rest is what d has yet to read.
-func skipToken(d *msgpack.Decoder, rest []byte) (err error) {
-	switch code := rest[0]; {
-	case bytes.HasPrefix(rest, []byte(fileHead)):
-		err = d.Skip()
-	case isList(code):
-		_, err = d.DecodeArrayLen()
-	case msgpcode.IsFixedMap(code), code == msgpcode.Map16, code == msgpcode.Map32:
-		_, err = d.DecodeMapLen()
-	default:
-		err = d.Skip()
-	}
-	return err
 }
 
 func isList(code byte) bool {
@@ -149,8 +135,7 @@ func isList(code byte) bool {
 }
 
 func writeToken(out *bytes.Buffer, token []byte, replace func(file) string) error {
-	switch code, data := extensionOf(token); code {
-	case extTuple, extSet, extFrozenSet, extMap, extTable:
+	if code, data := extensionOf(token); holdsValues(code) {
 		inner, err := replaceFiles(data, replace)
 		if err == nil {
 			err = msgpack.NewEncoder(out).EncodeExtHeader(code, len(inner))
