@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
@@ -97,8 +98,8 @@ func (s *server) invocationOf(ctx context.Context, t driver.OfferedTool, p *mcp.
 
 // takeSession reads sessionArgument. It stays among the arguments only for a tool that declares it.
 func (in *invocation) takeSession() error {
-	if !bytes.Contains(in.arguments, []byte(sessionArgument)) && !bytes.Contains(in.arguments, []byte(`\u00`)) {
-		return nil // Large arguments aren't parsed for a name that they can't have, even with escapes.
+	if !mayHaveSessionArgument(in.arguments) {
+		return nil
 	}
 	var named map[string]json.RawMessage
 	_ = json.Unmarshal(in.arguments, &named) // The call refuses arguments that are no object.
@@ -120,6 +121,13 @@ func (in *invocation) takeSession() error {
 		return nil
 	}
 	return checkSessionName(in.session)
+}
+
+// mayHaveSessionArgument spares large arguments a parse for a name that they can't have, even with escapes. The name's characters
+// are from U+0050 to U+007F, while the frequent escapes are those of letters beyond ASCII.
+func mayHaveSessionArgument(arguments []byte) bool {
+	has := func(text string) bool { return bytes.Contains(arguments, []byte(text)) }
+	return has(sessionArgument) || slices.ContainsFunc([]string{`\u005`, `\u006`, `\u007`}, has)
 }
 
 // declaresSession reports whether a tool has a parameter of its own with the name of sessionArgument.

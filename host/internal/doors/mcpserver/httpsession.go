@@ -15,6 +15,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/snakepit-go/snakepit/host/internal/doors/web"
 	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -189,7 +190,11 @@ func (s *server) intercept(ctx context.Context, own *session, text []byte) []byt
 }
 
 func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, access.Of(r.Context()).MaxBody))
+	most := access.Of(r.Context()).MaxBody
+	if held := web.Body(r); held != nil && int64(len(held)) <= most { // The listener has read it.
+		return held, nil
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, most))
 	if large, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return nil, errdefs.New(errdefs.PayloadTooLarge, "a message of this token may have %d bytes", large.Limit)
 	}

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
+	fastjson "github.com/segmentio/encoding/json"
 )
 
 const (
@@ -76,19 +77,29 @@ func (l *largeParts) markAll(result *mcp.CallToolResult) {
 	structured, _ := result.StructuredContent.(map[string]json.RawMessage)
 	for name, value := range structured {
 		if len(value) >= minLargePart && bytes.IndexByte(value, '\n') < 0 { // The SDK drops the line ends that would cut an event.
-			var escaped bytes.Buffer
-			escaped.Grow(len(value))
-			json.HTMLEscape(&escaped, value) // as the SDK does; some clients end a line at U+2028
-			structured[name] = encode(l.keep(escaped.Bytes()))
+			structured[name] = encode(l.keep(escapedForHTML(value)))
 		}
 	}
+}
+
+// escapedForHTML escapes JSON as the SDK does; some clients end a line at U+2028. Most texts need no copy.
+func escapedForHTML(text []byte) []byte {
+	has := func(char string) bool { return bytes.Contains(text, []byte(char)) }
+	if !slices.ContainsFunc([]string{"<", ">", "&", "\u2028", "\u2029"}, has) {
+		return text
+	}
+	var escaped bytes.Buffer
+	escaped.Grow(len(text))
+	json.HTMLEscape(&escaped, text)
+	return escaped.Bytes()
 }
 
 func (l *largeParts) markText(text string) string {
 	if len(text) < minLargePart {
 		return text
 	}
-	return base64.StdEncoding.EncodeToString(l.keep(encode(text)))
+	quoted, _ := fastjson.Marshal(text) // A text always has an encoding.
+	return base64.StdEncoding.EncodeToString(l.keep(quoted))
 }
 
 func (l *largeParts) markBytes(data []byte) []byte {
@@ -135,6 +146,9 @@ func (l *largeParts) fill(message []byte) []byte {
 			start = at + len(text) + 1
 		}
 		at += len(text) + 1
+	}
+	if len(pieces) == 2 && start == len(message) && len(pieces[0]) == 0 { // The message is one mark, as arguments are.
+		return pieces[1]
 	}
 	return bytes.Join(append(pieces, message[start:]), nil)
 }

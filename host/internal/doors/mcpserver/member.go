@@ -5,16 +5,23 @@ import "github.com/segmentio/encoding/json"
 // maxDepth is the deepest JSON that the SDK reads. It bounds the stack of json.Valid.
 const maxDepth = 1000
 
-// memberOf returns the value of an object's first member of that name, and its offset, without decoding anything. It returns
-// nil if there is no such member, or if the object is nested too deeply up to there. The value may be malformed.
-func memberOf(object []byte, name string) (value []byte, offset int) {
-	isNext, start := false, 0
+// memberOf returns the value that a path of names leads to, and its offset, without decoding anything. Of an object's members with
+// one name, the first counts. It returns nil if there is no such member, or if the object is nested too deeply up to there. The value may
+// be malformed.
+func memberOf(object []byte, path ...string) (value []byte, offset int) {
+	depth, isNext, start := 1, false, 0
 	for t := json.NewTokenizer(object); t.Next() && t.Depth < maxDepth; {
 		end := len(object) - t.Remaining()
 		switch {
-		case t.Depth != 1 || t.Delim == ':' || t.Delim == ',':
+		case t.Depth < depth && depth > 1: // The inner object has ended.
+			return nil, 0
+		case t.Depth != depth || t.Delim == ':' || t.Delim == ',':
 		case !isNext:
-			isNext = t.IsKey && t.Delim == 0 && string(t.Value) == `"`+name+`"`
+			isNext = t.IsKey && t.Delim == 0 && string(t.Value) == `"`+path[depth-1]+`"`
+		case depth < len(path) && t.Delim != '{':
+			return nil, 0
+		case depth < len(path):
+			depth, isNext = depth+1, false
 		case t.Delim == '{' || t.Delim == '[':
 			start = end - 1
 		case t.Delim == 0:
@@ -33,12 +40,11 @@ func argumentsOfCall(message []byte) (arguments []byte, offset int) {
 	if string(method) != `"tools/call"` {
 		return nil, 0
 	}
-	params, paramsAt := memberOf(message, "params")
-	arguments, offset = memberOf(params, "arguments")
+	arguments, offset = memberOf(message, "params", "arguments")
 	if !json.Valid(arguments) {
 		return nil, 0
 	}
-	return arguments, paramsAt + offset
+	return arguments, offset
 }
 
 func isResponse(message []byte) bool {
