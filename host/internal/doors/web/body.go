@@ -25,6 +25,8 @@ const (
 	maxPayload = 256 << 20
 	// maxJSON bounds a body that is held as JSON. JSON needs up to six bytes for a byte of a text.
 	maxJSON = 6*maxPayload + 1<<20
+	// maxPresized is up to which Content-Length a body's memory is taken before the body has come.
+	maxPresized = 512 << 10
 	// maxUnpackedJSON is lower, since a packed body costs its sender little. It has room for base64.
 	maxUnpackedJSON = maxPayload*4/3 + 1<<20
 )
@@ -114,7 +116,7 @@ func (b *BodyReader) ReadJSON() ([]byte, error) {
 	if b.err == nil && b.announced > most {
 		return nil, errTooLargeToHold(most)
 	}
-	content, err := io.ReadAll(io.LimitReader(b, most))
+	content, err := b.readUpTo(most)
 	if err != nil {
 		return nil, err
 	}
@@ -122,6 +124,16 @@ func (b *BodyReader) ReadJSON() ([]byte, error) {
 		return content, nil
 	}
 	return nil, errTooLargeToHold(most)
+}
+
+// readUpTo reads a body of a known, moderate size into one buffer. Any other takes memory only as it arrives.
+func (b *BodyReader) readUpTo(most int64) ([]byte, error) {
+	if b.isPacked || b.announced <= 0 || b.announced > min(maxPresized, b.most) {
+		return io.ReadAll(io.LimitReader(b, most))
+	}
+	content := bytes.NewBuffer(make([]byte, 0, b.announced+bytes.MinRead))
+	_, err := content.ReadFrom(io.LimitReader(b, most))
+	return content.Bytes(), err
 }
 
 func errTooLargeToHold(most int64) error {
