@@ -104,6 +104,10 @@ BODIES = {
         f"other(args[0], kwargs)\n{FORWARD}",
         f"other(args, kwargs)\n{FORWARD}",
         f"other(*args, **kwargs)\n{FORWARD}",
+        f'other("call", args, kwargs.get("project"))\n{FORWARD}',
+        f'other(kwargs.get("project", "?"), *args)\n{FORWARD}',
+        f"other(f\"{{args[:2]}} {{kwargs.get('project')}}\")\n{FORWARD}",
+        f'other(args, "project" in kwargs)\n{FORWARD}',
         f"other(args)\nother(kwargs)\n{FORWARD}",
         f'kwargs.setdefault("lang", "de")\n{FORWARD}',
         f'kwargs.pop("retries", 3), kwargs.get("lang", "de")\n{FORWARD}',
@@ -113,7 +117,11 @@ BODIES = {
         "return (lambda: f(*args, **kwargs))()",
         f'D.get("project")\n(lambda **kwargs: kwargs.get("project"))()\n{FORWARD}',
     ],
-    "by place, defaults": [f'kwargs["lang"]\n{FORWARD}', f"args[1]\n{FORWARD}"],
+    "by place, defaults": [
+        f'kwargs["lang"]\n{FORWARD}',
+        f"args[1]\n{FORWARD}",
+        f'other(args, kwargs.get("lang"))\n{FORWARD}',
+    ],
     "all by place": [
         f"D[args] = 1\n{FORWARD}",
         f"other(*args)\n{FORWARD}",
@@ -128,7 +136,7 @@ BODIES = {
         f'kwargs.get("project"), args[1]\n{FORWARD}',
         f"other(*args)\n{LOOKUP}",
         f"first, *_ = args\nother(kwargs)\n{LOOKUP}",
-        f'other(args, kwargs.get("lang"))\n{FORWARD}',
+        f'other(args, kwargs["project"])\n{FORWARD}',
         'kwargs.get("project")\nreturn f(*args)',
         'kwargs.get("project")\nreturn f(*args, **kwargs) if D else f(*args, **D)',
         f"(lambda: args)()\n{LOOKUP}",
@@ -327,6 +335,15 @@ def test_cache_under_args_is_refused_for_what_has_no_place(function):
     ):
         Harness(tool(name="add")(cached_by_args(function)))
     Harness(tool(name="add", by_name=False)(cached_by_args(function))).close()
+
+
+def test_line_with_args_and_a_key_gets_both_where_a_call_can_give_them():
+    @tool
+    @decorator("return [*args, kwargs.get('user')]")
+    def price(item: str, count: int = 1, user: str = ""): ...
+
+    with Harness(price) as tools:
+        assert tools.call("price", item="tea", count=2, user="ann") == ["tea", 2, "ann"]
 
 
 def test_wrapper_that_reads_only_self_has_no_need():

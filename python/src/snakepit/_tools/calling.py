@@ -65,11 +65,10 @@ def passing_of(
     usual = max(shape.by_place, _required_places(shape, signature), key=len)
     if by_name is not None or len(shape.chain) == 1:
         return Passing(usual, above, twin)
-    needs = wrapperneeds.Needs(shape, signature)
-    by_place = needs.by_place(usual)
+    by_place, defaults = wrapperneeds.placed(shape, signature, usual)
     # Only the last place can stay empty whatever else the caller sends.
     filled = by_place[:-1] if twin and by_place and by_place[-1] in changeable else by_place
-    return Passing(by_place, above.union(needs.defaults, filled), twin)
+    return Passing(by_place, above.union(defaults, filled), twin)
 
 
 def adapted(

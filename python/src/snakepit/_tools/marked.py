@@ -9,8 +9,10 @@ Other decorators may stand above or below ``@tool``, and a call runs all of them
 - A wrapper with ``*args, **kwargs`` finds every argument where it looks: in ``kwargs`` if it reads
   only those, and in ``args`` if it reads only those. If it reads both or neither, required
   arguments come in ``args``, and the others in ``kwargs``. A statement that reads both, such as a
-  line for the log, counts for neither. An argument that it seeks in both places, as by
-  ``args[0] if args else kwargs["user"]``, comes in ``kwargs``.
+  line for the log, counts for neither. If it reads only some keys, as in
+  ``log(args, kwargs.get("user"))``, it still gets what it reads where a call can give that. An
+  argument that the wrapper seeks in both places, as by ``args[0] if args else kwargs["user"]``,
+  comes in ``kwargs``.
 - An argument that the caller has left out is missing for the wrapper too. It gets the default in
   ``args``, for a ``Field``, and for a lookup without a fallback, such as ``kwargs.get("user")``.
   The schema requires a parameter that has no default, even if a wrapper would fill it.

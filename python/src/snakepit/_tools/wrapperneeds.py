@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from snakepit._tools.hints.copies import copier_of, is_hashed_by_identity
@@ -21,10 +22,28 @@ _ADVICE: Final = (
 )
 
 
-class Needs:
+def placed(
+    shape: Shape, signature: Signature, usual: tuple[str, ...]
+) -> tuple[tuple[str, ...], frozenset[str]]:
+    """Gives the parameters to pass by place, and those whose defaults a wrapper must get.
+
+    A statement such as ``log(args, kwargs.get("user"))`` may as well make a cache's key, so it gets
+    what it reads if a call can give that. Otherwise it counts for neither args nor kwargs.
+
+    Raises:
+        UnsafeToolError: no call puts each argument where each wrapper looks for it.
+    """
+    with contextlib.suppress(UnsafeToolError):
+        needs = _Needs(shape, signature, lenient=False)
+        return needs.by_place(usual), needs.defaults
+    needs = _Needs(shape, signature, lenient=True)
+    return needs.by_place(usual), needs.defaults
+
+
+class _Needs:
     """Where the wrappers of one tool look for its arguments."""
 
-    def __init__(self, shape: Shape, signature: Signature) -> None:
+    def __init__(self, shape: Shape, signature: Signature, *, lenient: bool) -> None:
         """Reads the wrappers.
 
         Raises:
@@ -41,11 +60,11 @@ class Needs:
         # Where the wrappers so far put the parameters that they name.
         self._passed_in: dict[str, str] = {}
         filled: set[str] = set()
-        for use in uses_of(shape.chain, shape.bound):
+        for use in uses_of(shape.chain, shape.bound, lenient=lenient):
             self._note(use, "args", self._sought_in_args(use))
             self._note(use, "kwargs", self._sought_in_kwargs(use))
             self._passed_in |= {n: "kwargs" if n in use.sets else "args" for n in use.named}
-            self.defaults |= use.looks_up
+            self.defaults |= use.looks_up | use.probes
             filled |= use.may_lack | use.sets
         # validate_call would check a default.
         self.defaults = frozenset() if shape.validates else self.defaults - filled

@@ -3,6 +3,8 @@
 The reader follows the two variables over the interpreter's stack, and counts each time that they
 are loaded. A load that doesn't end in a use which it knows counts as a read of the whole variable.
 A statement that reads both variables sees each argument wherever it is, so it counts for neither.
+One that reads all of args and only probes keys of kwargs sees those keys wherever they are, but the
+other arguments only in args. So such a statement counts unless the reader is lenient.
 """
 
 from __future__ import annotations
@@ -47,6 +49,8 @@ class Use:
     """The parameters that it names. Its own call decides how they go on."""
     looks_up: set[str] = field(default_factory=set[str])
     """The literal names that it looks up in kwargs."""
+    probes: set[str] = field(default_factory=set[str])
+    """The literal names that a lenient reader has left out of looks_up."""
     may_lack: set[str] = field(default_factory=set[str])
     """Those of them that it tests for, or has a value of its own for."""
     sets: set[str] = field(default_factory=set[str])
@@ -65,12 +69,13 @@ class Use:
     """One of its statements uses both as a whole."""
 
 
-def uses_of(chain: Sequence[Any], bound: int) -> list[Use]:
+def uses_of(chain: Sequence[Any], bound: int, *, lenient: bool = False) -> list[Use]:
     """Reads each wrapper among a function's layers.
 
     Args:
         chain: the layers, from the outermost.
         bound: how many leading arguments of the outermost layer Python fills, such as self.
+        lenient: a statement that reads all of args and probes kwargs counts for neither.
     """
     # A wrapper on an instance lists the layers of its method a second time.
     chain = list({id(layer): layer for layer in chain}.values())
@@ -81,16 +86,16 @@ def uses_of(chain: Sequence[Any], bound: int) -> list[Use]:
         elif type(layer) in _PASS_ALL_ON:
             bound = max(bound + _BOUND_BY.get(type(layer), 0), 0)
         else:
-            uses.append(_use_of(layer, chain[place + 1 :], bound))
+            uses.append(_use_of(layer, chain[place + 1 :], bound, lenient=lenient))
     return uses
 
 
 def use_of_function(function: FunctionType, bound: int) -> Use:
     """Reads a function that wraps nothing."""
-    return _use_of(function, (), bound)
+    return _use_of(function, (), bound, lenient=False)
 
 
-def _use_of(layer: Any, wrapped: Sequence[Any], bound: int) -> Use:
+def _use_of(layer: Any, wrapped: Sequence[Any], bound: int, *, lenient: bool) -> Use:
     of_wrapt = None if type(layer) is FunctionType else getattr(layer, "_self_wrapper", None)
     function, owner = _function_of(layer if of_wrapt is None else of_wrapt)
     if type(function) is not FunctionType:  # native code may read anything
@@ -105,7 +110,9 @@ def _use_of(layer: Any, wrapped: Sequence[Any], bound: int) -> Use:
     if of_wrapt is not None and len(names) >= _PARAMETERS_OF_WRAPT:
         values[names[0]], args, kwargs = wrapped[0], names[2], names[3]
         names, first_place = [], 0  # its args lack self
-    reader = _Reader(Use(code.co_qualname, tuple(names)), values, wrapped, first_place)
+    reader = _Reader(
+        Use(code.co_qualname, tuple(names)), values, wrapped, first_place, lenient=lenient
+    )
     reader.read(code, {args or "": _ARGS, kwargs or "": _KWARGS})
     return reader.finish()
 
@@ -157,11 +164,18 @@ class _Reader:
     """Runs through code once. On its stack a literal is itself, and an unknown value None."""
 
     def __init__(
-        self, use: Use, values: Mapping[str, Any], wrapped: Sequence[Any], first_place: int
+        self,
+        use: Use,
+        values: Mapping[str, Any],
+        wrapped: Sequence[Any],
+        first_place: int,
+        *,
+        lenient: bool,
     ) -> None:
         """first_place is the place of ``args[0]`` among the tool's parameters."""
         self._use, self._values, self._wrapped = use, values, wrapped
-        self._first_place = first_place
+        self._first_place, self._is_lenient = first_place, lenient
+        self._probed: set[str] = set()  # by this statement's lookups that can't raise
         self._loads = {_ARGS: 0, _KWARGS: 0}
         self._unexplained = {_ARGS: 0, _KWARGS: 0}
         self._before_statement = dict(self._unexplained)
@@ -199,6 +213,7 @@ class _Reader:
 
     def finish(self) -> Use:
         self._use.unpacks |= self._statement_unpacks
+        self._use.looks_up |= self._probed
         ignores_args = self._loads[_KWARGS] > 0 and not self._loads[_ARGS]
         self._use.reads_kwargs = self._unexplained[_KWARGS] > 0 or ignores_args
         ignores_kwargs = self._passes_args_alone and not self._use.reads_kwargs
@@ -214,12 +229,18 @@ class _Reader:
     def _end_statement(self) -> None:
         if self._waiting():
             return  # a use that the reader knows may still follow
-        if all(count > self._before_statement[v] for v, count in self._unexplained.items()):
+        whole = [v for v, count in self._unexplained.items() if count > self._before_statement[v]]
+        ignores_probes = self._is_lenient and _ARGS in whole and bool(self._probed)
+        if len(whole) == len(self._unexplained) or ignores_probes:
             self._unexplained = dict(self._before_statement)
             self._use.reads_all = True
         else:
             self._use.unpacks |= self._statement_unpacks
-        self._statement_unpacks = False
+        if ignores_probes:
+            self._use.probes |= self._probed
+        else:
+            self._use.looks_up |= self._probed
+        self._statement_unpacks, self._probed = False, set()
         self._before_statement = dict(self._unexplained)
 
     def _access(
@@ -307,9 +328,9 @@ class _Reader:
             ):
                 self._unexplained[_ARGS] -= 1
             case "CONTAINS_OP", [str(key), _Name("**", ())]:
-                self._note_lookup(key, may_lack=True)
+                self._note_lookup(key, may_lack=True, is_probe=True)
             case "CALL", [_Name("**", (method,)), str(key), *default] if method in _LOOKUPS:
-                self._note_lookup(key, may_lack=bool(default))
+                self._note_lookup(key, may_lack=bool(default), is_probe=method == "get")
                 if method == "setdefault":
                     self._use.sets.add(key)
             case "CALL", [callee, *_] if self._is_wrapped(callee):
@@ -321,9 +342,9 @@ class _Reader:
             case _:
                 pass
 
-    def _note_lookup(self, key: str, *, may_lack: bool = False) -> None:
+    def _note_lookup(self, key: str, *, may_lack: bool = False, is_probe: bool = False) -> None:
         self._unexplained[_KWARGS] -= 1
-        self._use.looks_up.add(key)
+        (self._probed if is_probe else self._use.looks_up).add(key)
         if may_lack:
             self._use.may_lack.add(key)
 
