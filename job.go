@@ -82,7 +82,8 @@ type Job struct {
 	// Err has the reason and the message of its latest failure or refusal, or is nil. Result returns the whole error.
 	Err error
 
-	caller Caller
+	caller     Caller
+	isDeclared bool // Submit had the option Declared
 }
 
 // Submit stores a job, and blocks until it's on disk. The job outlives ctx, this program and the host's crash, and never
@@ -101,7 +102,7 @@ func Submit(ctx context.Context, c Caller, tool string, in any, plan Plan, opts 
 		return nil, err
 	}
 	carrying := func(own *CallOptions) { own.Timeout, own.Declared = o.Timeout, o.Declared }
-	job, request := &Job{caller: c}, jobwire.Request{Op: jobwire.Submit, ID: cmp.Or(o.CallID, rand.Text()), Job: s}
+	job, request := &Job{caller: c, isDeclared: o.Declared}, jobwire.Request{Op: jobwire.Submit, ID: cmp.Or(o.CallID, rand.Text()), Job: s}
 	err = job.ask(ctx, request, carrying)
 	isLost := errdefs.ReasonOf(err) == errdefs.HostUnreachable && errdefs.MayHaveRun(err)
 	if isLost && job.ask(ctx, request, carrying) == nil { // A client has waited for the next host.
@@ -124,9 +125,14 @@ func FindJob(ctx context.Context, c Caller, id string) (*Job, error) {
 
 // Result waits for the job's end, and decodes its result into out. Of a repeating job it gives the latest run's. The job goes
 // on when ctx ends, and only ctx and [Timeout] bound the wait. Errors: call_not_found, draining at the host's stop, and the job's own.
+//
+// The result has the form that this reader asks for. It's [Declared] also if [Submit] has returned j with that option.
 func (j *Job) Result(ctx context.Context, out any, opts ...CallOption) error {
 	const noBound = 10 * 365 * 24 * time.Hour // in place of the host's call_timeout
 	opts = slices.Concat([]CallOption{Timeout(noBound)}, opts, []CallOption{CallID(j.ID)})
+	if j.isDeclared {
+		opts = append(opts, Declared())
+	}
 	return j.caller.Call(ctx, ResultTool, jobwire.ResultOfJob{Stored: true}, out, opts...)
 }
 
@@ -155,8 +161,14 @@ func (j *Job) ask(ctx context.Context, request jobwire.Request, opts ...CallOpti
 	if err := j.caller.Call(ctx, jobwire.Tool, request, &answer, opts...); err != nil {
 		return err
 	}
-	*j = *jobOf(answer, j.caller)
+	j.update(answer)
 	return nil
+}
+
+func (j *Job) update(described jobwire.Job) {
+	next := jobOf(described, j.caller)
+	next.isDeclared = j.isDeclared
+	*j = *next
 }
 
 func submissionOf(tool string, in any, plan Plan, o CallOptions) (*jobwire.Submission, error) {

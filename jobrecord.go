@@ -32,7 +32,7 @@ func (j *Job) Record(ctx context.Context) (*JobRecord, error) {
 	if err := j.caller.Call(ctx, jobwire.Tool, jobwire.Request{Op: jobwire.Read, ID: j.ID}, &answer); err != nil {
 		return nil, err
 	}
-	*j = *jobOf(answer.Job, j.caller)
+	j.update(answer.Job)
 	record := &JobRecord{Needs: answer.Needs, args: answer.Args}
 	for _, a := range answer.Attempts {
 		record.Attempts = append(record.Attempts, JobAttempt{

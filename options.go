@@ -70,9 +70,9 @@ func Timeout(d time.Duration) CallOption { return func(o *CallOptions) { o.Timeo
 // and 4 KiB.
 func Metadata(m map[string]string) CallOption { return func(o *CallOptions) { o.Metadata = m } }
 
-// Declared asks for the result as HTTP and MCP give it: with the fields of the tool's output schema
-// and no others, through the serializers that the tool's author wrote for JSON. Use it for a result
-// that you pass on to others. A client with a token always gets this form. A repeated [CallID] gets the fields that its first call got.
+// Declared also runs the serializers that the tool's author wrote only for JSON, as HTTP and MCP do. They may be
+// masks, so use it for a result that you pass on to others. A client with a token always gets this form. For a
+// [CallID] or a job, the option counts where the result is read: pass it to [Result] or [Job.Result].
 func Declared() CallOption { return func(o *CallOptions) { o.Declared = true } }
 
 // Input sends chunks to a tool that takes them. The tool's reading paces the sequence.

@@ -14,9 +14,9 @@ const ResultTool = "snakepit.result"
 // with another tool, pool, session or arguments fails with conflict. A call with [Input] can't have an
 // id. An empty id is no id.
 //
-// The order of a map's keys, [Metadata] and [Declared] aren't compared, so every caller gets the result in the
-// form that the first caller asked for. If the first caller's deadline passes before the tool begins, the id stays
-// free, unless the error has MayHaveRun. If the call ends because its node stops or loses the session, repeats
+// The order of a map's keys, [Metadata] and [Declared] aren't compared. Each caller gets the result in its own
+// form, so [Declared] counts for the caller that has it. If the first caller's deadline passes before the tool begins,
+// the id stays free, unless the error has MayHaveRun. If the call ends because its node stops or loses the session, repeats
 // fail with outcome_unknown.
 func CallID(id string) CallOption { return func(o *CallOptions) { o.CallID = id } }
 

@@ -39,6 +39,12 @@ type MemberOverview struct {
 	Sessions uint64
 }
 
+// Level is Overview.Level, and is cheap enough for each call.
+func (n *Node) Level() uint32 {
+	level, _ := n.machine.Level()
+	return level
+}
+
 // Overview says how the cluster looks from here. It asks no other node.
 func (n *Node) Overview() Overview {
 	level, cluster := n.machine.Level()

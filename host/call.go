@@ -100,6 +100,9 @@ func (c *Call) Recv(ctx context.Context) (driver.Message, error) {
 		a := c.attempt.Load()
 		m, err := a.run.Recv(ctx)
 		m, err = a.checkSandbox(ctx, m, err)
+		if err == nil {
+			m, err = c.inCallersForm(m)
+		}
 		if err == nil && !m.Last {
 			c.noteMessage(m)
 			c.countOutput(m)

@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/engine/sessions"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/forms"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -20,7 +21,7 @@ func (h *Host) newCallIDs() *callids.Table {
 	cfg := callids.Config{
 		Node: h.cfg.Node, ResultTTL: h.cfg.ResultTTL, ResultMemory: h.cfg.ResultMemory, ResumeWait: h.cfg.ResumeWait,
 		FetchTimeout: h.cfg.StreamTimeout, DeadlineMargin: toolTimeoutMargin, AdoptWait: sessions.AdoptWait,
-		QuorumWait: h.cfg.QuorumWait, MaxIDs: h.cfg.MaxCallIDs, Nodes: h.routes.locator(),
+		QuorumWait: h.cfg.QuorumWait, MaxIDs: h.cfg.MaxCallIDs, Nodes: h.routes.locator(), KeepsBothForms: h.cfg.KeepsBothForms,
 	}
 	if !h.cfg.IDsInMemory {
 		cfg.Claims = h.cfg.Registry.Claims()
@@ -116,6 +117,16 @@ func (c *Call) openByID(o opening) error {
 		a.watch(ctx)
 	})
 	return nil
+}
+
+// inCallersForm gives the reader of an id or a job its form of a message. The node that has the reader picks the
+// form, so other nodes pass all forms on.
+func (c *Call) inCallersForm(m driver.Message) (_ driver.Message, err error) {
+	if c.op == calls.Run || c.op.GivesState() || c.isForwarded || c.req.Form == driver.FormBoth || len(m.Payload) == 0 {
+		return m, nil
+	}
+	m.Payload, err = forms.ReaderOf(&c.req).Pick(m.Payload)
+	return m, err
 }
 
 // mayTakeOver reports whether the deadline of an id's first caller has passed before the tool began, while

@@ -76,6 +76,8 @@ type Config struct {
 
 	MaxCallIDs  int  // ids of named calls that are remembered at once; zero: a million
 	IDsInMemory bool // ids aren't claimed in Registry, so that a repeat may run after a stop or the loss of a node
+	// KeepsBothForms reports whether all nodes read a kept result that has a form for every reader; nil: they don't.
+	KeepsBothForms func() bool
 	// DefaultCallTimeout says that the operator hasn't chosen CallTimeout, so an interpreter's cell may ask for more.
 	DefaultCallTimeout bool
 	// LacksMemory reports whether the machine's or the container's memory is short; nil: it never is.

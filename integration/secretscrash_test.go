@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestTokenGetsOnlyItsOwnResultsFromTheWorkersOfAKilledHost(t *testing.T) {
+func TestTokenGetsOnlyDeclaredFieldsFromTheWorkersOfAKilledHost(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	adapter, args := p.adapter(t, "private.py"), append(knobs(), "--workers", "1", "-o", "json")
@@ -25,7 +25,7 @@ func TestTokenGetsOnlyItsOwnResultsFromTheWorkersOfAKilledHost(t *testing.T) {
 
 	d = doors{p, observe(t, p.serve(t, adapter, args...))}
 	for _, token := range []string{shop, ops} {
-		d.want(t, token, "GET /v1/results/whole", "", "403…only declared fields…!"+kept)
+		d.want(t, token, "GET /v1/results/whole", "", "200…ann…!"+kept)
 		d.want(t, token, "GET /v1/results/own", "", "200…ann…!"+kept)
 	}
 	if whole := d.must(t, "result", "whole"); !strings.Contains(whole, kept) {

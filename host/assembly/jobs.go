@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -50,6 +51,11 @@ func (h *Host) newStoredJobs(engine *host.Host, lookups jobs.Lookups) jobs.Store
 	}
 	h.jobs = storedjobs.New(cfg, lookups)
 	return h.jobs
+}
+
+// keepsBothForms is host.Config.KeepsBothForms. An earlier program would hand both forms to a token.
+func (h *Host) keepsBothForms() bool {
+	return h.registry == nil || h.registry.Level() >= replicated.FormRules
 }
 
 // describeMisfits says which waiting jobs don't fit a pool's tools after a change, or why that isn't known; empty: all fit.

@@ -224,7 +224,7 @@ func (h *Host) engineConfig(l driver.Launcher) host.Config {
 		DefaultCallTimeout: !choosesCallTimeout(h.set.loaded),
 		LacksMemory:        func() bool { return memory().IsShort() },
 	}
-	cfg.MemoryStore, cfg.StoredJobs = h.memory.store, h.newStoredJobs
+	cfg.MemoryStore, cfg.StoredJobs, cfg.KeepsBothForms = h.memory.store, h.newStoredJobs, h.keepsBothForms
 	if h.http.port != nil {
 		cfg.Carrier = h.http.port.Carrier
 	}

@@ -101,7 +101,7 @@ func open(log io.Writer, pools []Pool) (*Host, error) {
 	}
 	l := newLauncher(pools)
 	engine, err := host.New(host.Config{
-		Pools: configs, Launcher: l, ShutdownTimeout: shutdownTimeout,
+		Pools: configs, Launcher: l, ShutdownTimeout: shutdownTimeout, KeepsBothForms: func() bool { return true },
 		Logger: hclog.New(&hclog.LoggerOptions{Name: "snakepittest", Level: hclog.Warn, Output: log}),
 	})
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/internal/doors/inprocess"
+	"github.com/snakepit-go/snakepit/internal/forms"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
@@ -62,7 +63,7 @@ func (h *Host) result(ctx context.Context, in, out any, opts []snakepit.CallOpti
 		ctx, cancel = context.WithTimeout(ctx, o.Timeout)
 		defer cancel()
 	}
-	result, err := h.jobs.Result(ctx, o.CallID)
+	result, err := h.jobs.Result(ctx, o.CallID, forms.Reader{Declared: o.Declared, Tables: true})
 	if err != nil {
 		return err
 	}

@@ -92,9 +92,13 @@ func (r Request) Joined() Request {
 // Form says what a worker may answer in the place of a plain value. The package forms reads those answers.
 type Form int32
 
-// FormJSON says that the caller reads only JSON, so the worker may write that itself. It has no effect on a call
-// with an idempotency key, whose result other callers read too.
-const FormJSON Form = 1
+// The forms. The run of a call with an idempotency key has the form that the host chooses, whatever its callers ask for.
+const (
+	// FormJSON says that the caller reads only JSON, so the worker may write that itself.
+	FormJSON Form = 1
+	// FormBoth says that the caller keeps the answers for others, and takes them with all their forms.
+	FormBoth Form = 2
+)
 
 // Priority is a call's class. Waiting calls of a higher class go first, but those of a
 // lower class aren't starved.

@@ -2,8 +2,6 @@ package forms
 
 import "github.com/snakepit-go/snakepit/proto/errdefs"
 
-const codeJSON = 23
-
 // JSON returns the text of a result or a chunk of a call with driver.FormJSON. Text that the worker has written
 // isn't checked. convert writes all else: a value without such text, and the other items of a list of chunks.
 func JSON[Text ~[]byte](payload []byte, convert func([]byte) (Text, error)) (Text, error) {

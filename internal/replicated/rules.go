@@ -8,10 +8,12 @@ const (
 	MemoryRules = 6
 	// PatchRules is the version that has patches in those records, and a tail of the log beside bolt. What it stores is format 5.
 	PatchRules = 7
+	// FormRules is the version whose nodes read kept results that have a form for every reader. It has no new command.
+	FormRules = 8
 	// OldestLiveRules is the least that a running node must know. A stored registry may have any lower level, which the
 	// leader raises once each member has started with a newer program.
 	OldestLiveRules = MemoryRules
 	// LatestRules is the version that this program knows. It grows with each command, field or limit that a
 	// program of the version before doesn't know.
-	LatestRules = PatchRules
+	LatestRules = FormRules
 )

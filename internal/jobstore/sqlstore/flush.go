@@ -4,6 +4,8 @@ import (
 	"context"
 	"maps"
 	"slices"
+
+	"github.com/snakepit-go/snakepit/internal/forms"
 )
 
 // flush writes all changes, and then those that they make in the jobs which need them.
@@ -49,7 +51,7 @@ func (c *change) writeAll(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, write := range []func(context.Context) error{c.runLater, c.writeUsage, c.advanceLines, c.writeTurns} {
+	for _, write := range []func(context.Context) error{c.raiseFormat, c.runLater, c.writeUsage, c.advanceLines, c.writeTurns} {
 		if err := write(ctx); err != nil {
 			return err
 		}
@@ -77,4 +79,14 @@ func pairsOf(values map[int64][]byte) (rows [][]any) {
 		rows = append(rows, []any{seq, values[seq]})
 	}
 	return rows
+}
+
+// raiseFormat keeps an earlier program from opening a store whose results it would hand to tokens with all their forms.
+func (c *change) raiseFormat(ctx context.Context) error {
+	for _, outcome := range c.unwritten.outcomes {
+		if outcome[0] == resultMark && forms.ServesAll(outcome[1:]) {
+			return c.exec(ctx, "UPDATE snakepit.store SET format = ? WHERE format = ?", formatWithForms, format)
+		}
+	}
+	return nil
 }

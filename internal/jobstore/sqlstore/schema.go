@@ -9,8 +9,12 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// format is the number of the tables below, and of the JSON in detail and record.
-const format = 2
+const (
+	// format is the number of the tables below, and of the JSON in detail and record. A store begins with it.
+	format = 2
+	// formatWithForms has the same tables. A store gets it with its first result that has a form for every reader.
+	formatWithForms = 3
+)
 
 // The schemas that hold all tables on PostgreSQL. A role looks for its tables first in the schema with its own name, so a
 // new store avoids the name of a role.
@@ -68,7 +72,7 @@ func (d *Database) openSchema(ctx context.Context, cfg jobstore.Config) error {
 	bounded, cancel := context.WithTimeout(ctx, baseTimeout)
 	defer cancel()
 	found, err := d.readFormat(bounded, direct{d.Writer})
-	if err != nil || found == format {
+	if err != nil || found == format || found == formatWithForms {
 		return err
 	}
 	tx, err := d.beginDirect(ctx)
@@ -83,7 +87,7 @@ func (d *Database) openSchema(ctx context.Context, cfg jobstore.Config) error {
 	}
 	found, err = d.readFormat(bounded, tx)
 	switch {
-	case err != nil || found == format:
+	case err != nil || found == format || found == formatWithForms:
 		return err
 	case found > format:
 		return errLaterFormat(found)
@@ -156,7 +160,7 @@ func (s statements) execAll(ctx context.Context, all string) error {
 }
 
 func errLaterFormat(found int64) error {
-	e := errdefs.New(errdefs.VersionMismatch, "the store of jobs has format %d, and this version reads %d; it's left as it is", found, format)
+	e := errdefs.New(errdefs.VersionMismatch, "the store of jobs has format %d, and this version reads %d; it's left as it is", found, formatWithForms)
 	e.Hint = "run the version that has written it"
 	return e
 }

@@ -47,6 +47,7 @@ func rules() map[string]func(*rig) {
 		"only an uncontested attempt is released": uncontestedAttemptIsReleased,
 		"a crashing repetition skips runs":        crashingRepetitionSkipsRuns,
 		"an early retry keeps the first run":      earlyRetryKeepsTheFirstRun,
+		"a result with forms raises the format":   resultWithFormsRaisesTheFormat,
 		"a later format is left alone":            laterFormatIsLeftAlone,
 		"a record has each attempt":               recordHasEachAttempt,
 		"a total agrees with the list":            totalAgreesWithTheList,
@@ -501,6 +502,22 @@ func TestSQLiteGivesItsRoomBack(t *testing.T) {
 	r.until("the file is small", func() bool { return size() < 1<<20 })
 }
 
+func resultWithFormsRaisesTheFormat(r *rig) {
+	for i, result := range []string{"plain", "\xc9\x00\x00\x00\x02\x18\x91\x07"} {
+		id := fmt.Sprint("job", i)
+		r.submit(id, plan{})
+		r.next(id).succeed(result)
+		r.await(id, jobwire.Done)
+		r.stop()
+		db, prefix := r.database()
+		var format int
+		if err := db.QueryRowContext(r.t.Context(), fmt.Sprint("SELECT format FROM ", prefix, "store")).Scan(&format); err != nil || format != 2+i {
+			r.t.Errorf("after the result %q the format is %d, %v", result, format, err)
+		}
+		r.open()
+	}
+}
+
 func laterFormatIsLeftAlone(r *rig) {
 	r.submit("a", plan{After: hour})
 	r.stop()
@@ -510,7 +527,7 @@ func laterFormatIsLeftAlone(r *rig) {
 			r.t.Fatal(err)
 		}
 	}
-	setFormat(3)
+	setFormat(4)
 	_, err := r.driver.Open(r.t.Context(), r.cfg)
 	r.wantReason(err, errdefs.VersionMismatch)
 	setFormat(2)

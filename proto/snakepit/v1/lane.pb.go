@@ -32,6 +32,9 @@ const (
 	Form_FORM_UNSPECIFIED Form = 0
 	// The caller reads only JSON, so an answer may be the extension "json".
 	Form_FORM_JSON Form = 1
+	// The answers are kept for readers of every kind, so an answer may be the extension "forms".
+	// Such an answer doesn't depend on the call's fields tables and declared.
+	Form_FORM_BOTH Form = 2
 )
 
 // Enum value maps for Form.
@@ -39,10 +42,12 @@ var (
 	Form_name = map[int32]string{
 		0: "FORM_UNSPECIFIED",
 		1: "FORM_JSON",
+		2: "FORM_BOTH",
 	}
 	Form_value = map[string]int32{
 		"FORM_UNSPECIFIED": 0,
 		"FORM_JSON":        1,
+		"FORM_BOTH":        2,
 	}
 )
 
@@ -1532,10 +1537,11 @@ const file_snakepit_v1_lane_proto_rawDesc = "" +
 	"\x05total\x18\x02 \x01(\x01R\x05total\x12\x18\n" +
 	"\amessage\x18\x03 \x01(\tR\amessage\" \n" +
 	"\bLogLevel\x12\x14\n" +
-	"\x05level\x18\x01 \x01(\tR\x05level*+\n" +
+	"\x05level\x18\x01 \x01(\tR\x05level*:\n" +
 	"\x04Form\x12\x14\n" +
 	"\x10FORM_UNSPECIFIED\x10\x00\x12\r\n" +
-	"\tFORM_JSON\x10\x01*@\n" +
+	"\tFORM_JSON\x10\x01\x12\r\n" +
+	"\tFORM_BOTH\x10\x02*@\n" +
 	"\x04Keep\x12\x14\n" +
 	"\x10KEEP_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eKEEP_RESUMABLE\x10\x01\x12\x0e\n" +

@@ -154,6 +154,7 @@ func (l *Layer) call(ctx context.Context, r driver.Request, timeout time.Duratio
 	calling, end := context.WithTimeout(calling, timeout)
 	defer end()
 	defer context.AfterFunc(run.Stop, func() { l.cancel(calling, r.CallID) })() //nolint:contextcheck // Stop is only a signal.
+	r.Form = driver.FormBoth
 	c, err := l.cfg.Engine.Open(calling, r)
 	if err != nil {
 		return judge(ctx, nil, err)

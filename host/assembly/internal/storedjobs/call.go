@@ -41,7 +41,8 @@ func decodeCall(encoded []byte) (c storedCall, err error) {
 	return c, nil
 }
 
-// request has no id. A token's job gives only declared fields, whichever host has stored it.
+// request has no id. Tables and Declared count only for a worker that gives one form. For a token's job that is
+// the declared form, whichever host has stored the job.
 func (c storedCall) request() driver.Request {
 	s := c.Call
 	return driver.Request{

@@ -3,11 +3,9 @@ package storedjobs
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/host/internal/engine/callids"
 	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/driver"
-	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 )
@@ -30,27 +28,18 @@ func (l *Layer) Find(ctx context.Context, r driver.Request) (jobs.Reader, error)
 		job.Error = l.failureFor(r.Identity, job)
 		return func(context.Context, func(driver.Message) error) ([]byte, error) { return stateOf(job).Encode(), nil }, nil
 	}
-	isRefused := l.hidesResult(r.Identity, job)
+	view := l.resultViewOf(r, job)
 	return func(ctx context.Context, each func(driver.Message) error) ([]byte, error) {
-		f := &follower{layer: l, each: each, wantsChunks: r.Stream && !isRefused, sent: r.Skip}
+		f := &follower{layer: l, each: each, view: view, wantsChunks: r.Stream, sent: r.Skip}
 		if f.wantsChunks && job.Yields && r.Skip > 0 { // Nothing says which attempt has given the skipped chunks.
 			f.source = job.FirstRun
 		}
 		result, err := store.Await(ctx, r.CallID, func(job jobwire.Job) error { return f.see(ctx, job) })
-		switch {
-		case err != nil:
+		if err != nil {
 			return nil, err
-		case isRefused:
-			return nil, callids.Undeclared()
 		}
 		return f.end(result)
 	}, nil
-}
-
-// hidesResult reports whether a job's result may have more fields than the caller with an encoded identity may read.
-func (l *Layer) hidesResult(reader string, job jobwire.Job) bool {
-	isWhole := job.Caller == "" && !job.IsDeclared
-	return isWhole && identity.Decode(reader).HasRole() && callids.DeclaresFields(l.cfg.Engine.Tools(""), job.Tool)
 }
 
 func stateOf(j jobwire.Job) jobs.State {

@@ -18,6 +18,7 @@ import (
 type follower struct {
 	layer       *Layer
 	each        func(driver.Message) error
+	view        resultView
 	wantsChunks bool
 	yields      bool // the result is a list of chunks
 
@@ -58,10 +59,10 @@ func attemptToRead(job jobwire.Job) string {
 	return ""
 }
 
-// readAttempt fails only if the reader has left. The store tells how the attempt has ended.
+// readAttempt fails only if the reader has left, or may not read a chunk. The store tells how the attempt has ended.
 func (f *follower) readAttempt(ctx context.Context, attempt string) (left error) {
 	r := calls.Ask(calls.Fetch, jobs.RunID(attempt))
-	r.Stream, r.Skip, r.Resumable = true, f.sent, true
+	r.Stream, r.Skip, r.Resumable, r.Form = true, f.sent, true, driver.FormBoth
 	_ = f.layer.runCall(ctx, r, func(m driver.Message) error {
 		switch {
 		case m.Progress != nil:
@@ -69,7 +70,7 @@ func (f *follower) readAttempt(ctx context.Context, attempt string) (left error)
 			left = f.report(*m.Progress)
 		case !m.Last:
 			f.source = attempt
-			left = f.send(bytes.Clone(m.Payload))
+			left = f.sendLive(bytes.Clone(m.Payload))
 		}
 		return left
 	})
@@ -84,6 +85,14 @@ func (f *follower) report(p driver.Progress) error {
 	return f.each(driver.Message{Progress: &p})
 }
 
+func (f *follower) sendLive(chunk []byte) error {
+	chunk, err := f.view.of(chunk)
+	if err != nil {
+		return err
+	}
+	return f.send(chunk)
+}
+
 func (f *follower) send(chunk []byte) error {
 	f.sent++
 	return f.each(driver.Message{Payload: chunk})
@@ -91,6 +100,10 @@ func (f *follower) send(chunk []byte) error {
 
 // end sends the chunks that the reader lacks, and returns what is left of the job's result.
 func (f *follower) end(result []byte) ([]byte, error) {
+	result, err := f.view.of(result)
+	if err != nil {
+		return nil, err
+	}
 	decoder := msgpack.NewDecoder(bytes.NewReader(result))
 	count, err := decoder.DecodeArrayLen()
 	if !f.wantsChunks || !f.yields || err != nil || count < 0 { // The tool may have changed since the submission.

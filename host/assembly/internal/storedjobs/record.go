@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
+	"github.com/snakepit-go/snakepit/internal/forms"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -23,9 +24,7 @@ func (l *Layer) record(ctx context.Context, r request) (jobwire.Record, error) {
 	if getsOnlyPublicTexts(r.identity) && !call.IsCallers {
 		record.Args = nil
 	}
-	if l.hidesResult(r.identity, record.Job) {
-		record.Result = nil
-	}
+	record.Result, _ = l.resultViewOf(r.carrier, record.Job).of(record.Result) // A result that the caller can't read is left out.
 	for i := range record.Attempts {
 		attempt, asThen := &record.Attempts[i], record.Job
 		asThen.Error = attempt.Error
@@ -54,8 +53,15 @@ func (l *Layer) needed(ctx context.Context, r request) (jobwire.NeededPage, erro
 		return jobwire.NeededPage{}, err
 	}
 	page, err := store.ReadNeeded(ctx, jobs.AttemptOf(r.worker.call), r.After)
+	if err != nil {
+		return page, err
+	}
+	tool := forms.Reader{Tables: true}
 	for i, job := range page.Jobs {
 		page.Jobs[i].ID = r.known(job.ID)
+		if page.Jobs[i].Result, err = tool.Pick(job.Result); err != nil {
+			return jobwire.NeededPage{}, err
+		}
 	}
-	return page, err
+	return page, nil
 }

@@ -78,7 +78,7 @@ func (c *toolCall) runUnlessJob(ctx context.Context) error {
 		e.Hint = "to repeat that request, send what it sent; give any other call a key of its own"
 		return e
 	}
-	c.Request = driver.Request{Tool: driver.Result, CallID: c.CallID, Named: true, Stream: c.Stream}
+	c.Request = driver.Request{Tool: driver.Result, CallID: c.CallID, Named: true, Stream: c.Stream, Declared: true}
 	return writeEnd(c.w, c.r, c.request, c.jobs())
 }
 

@@ -49,13 +49,14 @@ func (l *lookup) readHere() (Reading, error) {
 	reading := Reading{Place: driver.Place{Node: l.cfg.Node, Home: true}}
 	// A call that ends is kept before its entry goes, so this order misses none.
 	if e := l.results.Find(l.Request.CallID); e != nil && !l.hasCopyOf(e) && !l.isReplaced(e.Run) && !l.isOwnSender() {
-		if err := l.compare(describe(e.Call)); err != nil {
+		first := describe(e.Call)
+		if err := l.compare(first); err != nil {
 			return Reading{}, err
 		}
 		if l.op.GivesState() {
 			return l.actOnEntry(e), nil
 		}
-		reading.Tool, reading.Running = e.Tool, l.follower(e, e.Read(l.skip(), l.op.Owns()))
+		reading.Tool, reading.Running = e.Tool, l.guard(first, l.follower(e, e.Read(l.skip(), l.op.Owns())))
 		reading.Place.Run = e.Run
 	} else if kept := l.kept.Find(l.key); kept != nil && !l.isReplaced(kept.GetRun()) {
 		if l.op == calls.MarkDelivered && kept.GetCopy() { // The room is that of the result's own node.
@@ -67,7 +68,7 @@ func (l *lookup) readHere() (Reading, error) {
 		if l.op.GivesState() {
 			return l.actOnKept(kept), nil
 		}
-		reading.Tool, reading.Running = kept.GetTool(), newReplay(kept, l.skip())
+		reading.Tool, reading.Running = kept.GetTool(), l.guard(kept, newReplay(kept, l.skip()))
 		reading.Place.Run = kept.GetRun()
 	}
 	return reading, nil

@@ -44,6 +44,7 @@ type namedRun struct {
 // addRun gives a new call its entry and its first reader.
 func (l *lookup) addRun(ticket uint64) (admission, error) {
 	r := ownCopy(l.Request)
+	r.Form = l.formOfRuns()
 	run := &namedRun{table: l.Table, key: l.key, ticket: ticket, since: time.Now(), idempotent: l.idempotent}
 	run.ctx, run.Detached = detach(callerloss.With(l.Whole, nil), r, l.Deadline)
 	run.Digest, run.Number = l.Digest, runNumber(ticket)
@@ -73,7 +74,6 @@ func ownCopy(r driver.Request) driver.Request {
 	r.Metadata = maps.Clone(r.Metadata)
 	r.Awaited = false
 	r.InPlace = false
-	r.Form = 0
 	r.Resumable = true
 	return r
 }

@@ -31,6 +31,8 @@ type Config struct {
 	MaxIDs     int
 	Claims     replicated.ClaimRegistry // nil: ids are only in memory
 	Nodes      *Locator                 // nil: there's only this node
+	// KeepsBothForms reports whether a run may have driver.FormBoth; nil: it never may.
+	KeepsBothForms func() bool
 }
 
 // Table remembers the calls of one host by their ids.

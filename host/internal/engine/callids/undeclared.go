@@ -1,11 +1,13 @@
 package callids
 
 import (
+	"context"
 	"strings"
 
 	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/engine/keptresults"
 	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/forms"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -34,18 +36,53 @@ func Undeclared() error {
 	return e
 }
 
-// checkFields refuses a token a result that may have undeclared fields. If the result doesn't say how it was asked for,
-// it counts as whole unless its id shows that the call was the token's own.
+// formOfRuns returns the form of a named call's run. Without one, the result is what the first caller has asked for.
+func (t *Table) formOfRuns() driver.Form {
+	if t.cfg.KeepsBothForms != nil && t.cfg.KeepsBothForms() {
+		return driver.FormBoth
+	}
+	return 0
+}
+
+// checkFields refuses a token at once if no result of this host can have a form for it. Otherwise guard decides.
 func (l *lookup) checkFields(first *keptresults.Result) error {
+	if l.formOfRuns() != driver.FormBoth && l.hidesPlain(first) {
+		return Undeclared()
+	}
+	return nil
+}
+
+// guard keeps from a token each message that may have undeclared fields, such as those of an earlier SDK's worker.
+func (l *lookup) guard(first *keptresults.Result, run driver.Running) driver.Running {
+	if l.hidesPlain(first) {
+		return onlyForAll{run}
+	}
+	return run
+}
+
+// onlyForAll passes on only the results and chunks that have a form for every reader.
+type onlyForAll struct{ driver.Running }
+
+// Recv implements driver.Running.
+func (r onlyForAll) Recv(ctx context.Context) (driver.Message, error) {
+	m, err := r.Running.Recv(ctx)
+	if err == nil && len(m.Payload) > 0 && !forms.ServesAll(m.Payload) {
+		refusal := Undeclared()
+		r.Cancel(refusal)
+		return driver.Message{}, refusal
+	}
+	return m, err
+}
+
+// hidesPlain reports whether the reader is a token, and a plain value of the call may have undeclared fields. If the
+// result doesn't say how it was asked for, it counts as whole unless its id shows that the call was the token's own.
+func (l *lookup) hidesPlain(first *keptresults.Result) bool {
 	hasNoFields := first.GetDropped() || (first.GetError() != nil && len(first.GetChunks()) == 0)
 	if first.GetDeclared() || hasNoFields {
-		return nil
+		return false
 	}
 	reader := identity.Decode(l.Request.Identity)
-	if !reader.HasRole() || (!first.GetWhole() && l.isOwnID(reader)) || !DeclaresFields(l.engine.Tools(), first.GetTool()) {
-		return nil
-	}
-	return Undeclared()
+	return reader.HasRole() && (first.GetWhole() || !l.isOwnID(reader)) && DeclaresFields(l.engine.Tools(), first.GetTool())
 }
 
 // isOwnID reports whether the request's id has the reader's prefix, which a JWT's ids always have, or is a random id that

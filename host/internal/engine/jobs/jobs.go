@@ -93,11 +93,11 @@ func (run Door) Cancel(ctx context.Context, id string) (State, error) {
 	return run.act(ctx, id, calls.Cancel)
 }
 
-// Read passes on a job's progress, its chunks after the first skip, and its result. It blocks until the
-// job or ctx ends, and never cancels the job.
+// Read passes on a job's progress, its chunks after the first skip, and its result, in the declared form. It blocks
+// until the job or ctx ends, and never cancels the job.
 func (run Door) Read(ctx context.Context, job State, skip uint64, each func(driver.Message) error) error {
 	r := calls.Ask(calls.Fetch, job.ID)
-	r.Stream, r.Skip = job.Stream, skip
+	r.Stream, r.Skip, r.Declared = job.Stream, skip, true
 	return run(ctx, r, each)
 }
 

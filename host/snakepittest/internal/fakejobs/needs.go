@@ -3,6 +3,7 @@ package fakejobs
 import (
 	"context"
 
+	"github.com/snakepit-go/snakepit/internal/forms"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -67,7 +68,7 @@ func (q *Queue) runNeeds(ctx context.Context, id string) {
 		return
 	}
 	for _, needed := range j.call.Needs {
-		_, _ = q.Result(ctx, needed) // settle reads the outcome.
+		_, _ = q.Result(ctx, needed, forms.Reader{Tables: true}) // settle reads the outcome.
 	}
 }
 

@@ -46,7 +46,7 @@ type job struct {
 // New starts nothing.
 func New(engine *host.Host) *Queue { return &Queue{engine: engine} }
 
-// Answer does what a request asks. isDeclared is the form of a submitted job's result.
+// Answer does what a request asks. isDeclared counts for a job whose worker gives only one form.
 func (q *Queue) Answer(r jobwire.Request, isDeclared bool) (any, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

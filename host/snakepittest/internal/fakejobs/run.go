@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/forms"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -26,7 +27,7 @@ const (
 type run struct {
 	cancel context.CancelFunc
 	done   chan struct{}
-	result []byte // set when done is closed, as err is
+	parts  [][]byte // the result, or the head of a list and its chunks; set when done is closed, as err is
 	err    error
 }
 
@@ -41,7 +42,7 @@ func (q *Queue) RunAll(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return errors.Join(append(failures, errdefs.Ended(ctx, "before all jobs had run"))...)
 		}
-		if _, err := q.startIfQueued(j).wait(ctx); err != nil { //nolint:contextcheck // a run outlives its caller
+		if err := q.startIfQueued(j).wait(ctx); err != nil { //nolint:contextcheck // a run outlives its caller
 			failures = append(failures, fmt.Errorf("job %s: %w", j.ID, err))
 		}
 	}
@@ -49,13 +50,24 @@ func (q *Queue) RunAll(ctx context.Context) error {
 }
 
 // Result returns the outcome of a job's latest run. A job that hasn't run starts now, after its session's earlier jobs.
-func (q *Queue) Result(ctx context.Context, id string) ([]byte, error) {
+func (q *Queue) Result(ctx context.Context, id string, reader forms.Reader) ([]byte, error) {
 	q.runNeeds(ctx, id)
 	r, err := q.latestRun(id) //nolint:contextcheck // a run outlives its caller
 	if err != nil {
 		return nil, err
 	}
-	return r.wait(ctx)
+	if err := r.wait(ctx); err != nil {
+		return nil, err
+	}
+	var result []byte
+	for _, part := range r.parts {
+		picked, err := reader.Pick(part)
+		if err != nil {
+			return nil, err
+		}
+		result = append(result, picked...)
+	}
+	return result, nil
 }
 
 func (q *Queue) latestRun(id string) (*run, error) {
@@ -108,11 +120,11 @@ func (q *Queue) start(j *job) *run {
 		defer close(r.done)
 		defer cancel()
 		for _, earlier := range before {
-			_, _ = earlier.wait(ctx) // Its outcome isn't this job's.
+			_ = earlier.wait(ctx) // Its outcome isn't this job's.
 		}
 		for isOver := false; !isOver; {
 			began := time.Now()
-			r.result, r.err = q.attempt(ctx, j)
+			r.parts, r.err = q.attempt(ctx, j)
 			isOver = q.note(j, began, r.err)
 		}
 	})
@@ -120,19 +132,19 @@ func (q *Queue) start(j *job) *run {
 }
 
 // wait returns at once for a nil run.
-func (r *run) wait(ctx context.Context) ([]byte, error) {
+func (r *run) wait(ctx context.Context) error {
 	if r == nil {
-		return nil, nil
+		return nil
 	}
 	select {
 	case <-r.done:
-		return r.result, r.err
+		return r.err
 	case <-ctx.Done():
-		return nil, errdefs.Ended(ctx, "while the job goes on")
+		return errdefs.Ended(ctx, "while the job goes on")
 	}
 }
 
-func (q *Queue) attempt(ctx context.Context, j *job) ([]byte, error) {
+func (q *Queue) attempt(ctx context.Context, j *job) ([][]byte, error) {
 	s := j.call
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(time.Duration(s.Timeout)*time.Microsecond, defaults.StreamTimeout))
 	defer cancel()
@@ -140,7 +152,7 @@ func (q *Queue) attempt(ctx context.Context, j *job) ([]byte, error) {
 		Pool: s.Pool, Session: s.Session, MustExist: s.MustExist, Idempotent: s.Idempotent, Metadata: s.Metadata,
 		Caller: s.Caller, Priority: s.Priority, Affinity: s.Affinity, Concurrent: s.Concurrent, Declared: j.isDeclared,
 	})
-	r.Payload, r.Stream = s.Args, j.isStream
+	r.Payload, r.Stream, r.Form = s.Args, j.isStream, driver.FormBoth
 	call, err := q.engine.Open(ctx, r)
 	if err != nil {
 		return nil, err
@@ -156,7 +168,7 @@ func (q *Queue) attempt(ctx context.Context, j *job) ([]byte, error) {
 	if j.isStream {
 		chunks = slices.Insert(chunks, 0, binary.BigEndian.AppendUint32([]byte{array32}, uint32(len(chunks)))) //nolint:gosec // they are in memory
 	}
-	return slices.Concat(chunks...), err
+	return chunks, err
 }
 
 // note records the end of an attempt, and reports whether that ends the run.

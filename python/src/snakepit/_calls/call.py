@@ -26,7 +26,7 @@ from snakepit._tools import check
 from snakepit._tools.results.result import DEFAULT_KNOBS, Knobs, Result
 from snakepit._tools.toolloop import call_in_loop
 from snakepit._values import figures
-from snakepit._values.codec import JSON
+from snakepit._values.codec import JSON, for_every_reader
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -263,6 +263,7 @@ class Call:
         self._is_shaped = (
             request.declared
             or request.codec.takes_json
+            or request.codec.keeps_both
             or knobs is not DEFAULT_KNOBS
             or request.pictures is not None
         )
@@ -417,7 +418,7 @@ class Call:
         fits = type(value) in result.exact_types or (result.takes_any and not figures.may_exist())
         if fits and not self._is_shaped:
             return request.codec.encode_parts(value, strict=self.strict)
-        return result.encode(
+        parts = result.encode(
             value,
             request.codec,
             self.knobs,
@@ -426,6 +427,7 @@ class Call:
             pictures=request.pictures,
             sent_figures=None if self.ended else self.sent_figures,
         )
+        return for_every_reader(parts) if request.codec.keeps_both else parts
 
     def _encode_chunk(self, chunk: object, gathered: list[bytes] | None) -> bytes | None:
         hint, data = self.tool.signature.result.of_chunks, None

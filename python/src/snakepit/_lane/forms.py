@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from snakepit._values.codec import FOR_JSON, MSGPACK, TABLES
+from snakepit._values.codec import FOR_JSON, KEPT, MSGPACK, TABLES
 
 if TYPE_CHECKING:
     from snakepit._lane.compact import CompactCall
     from snakepit._values.codec import Codec
     from snakepit.v1 import lane_pb2
 
-_BY_FORM: Final[dict[int, Codec]] = {1: FOR_JSON}
+_BY_FORM: Final[dict[int, Codec]] = {1: FOR_JSON, 2: KEPT}
 """The keys are those of lane_pb2.Form."""
 
 

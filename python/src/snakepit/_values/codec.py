@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import base64
 import math
+import struct
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 import msgspec
+from typing_extensions import override
 
 from snakepit import _values, errors
+from snakepit._values import codes
 
 if TYPE_CHECKING:
     from collections.abc import Container, Sequence
@@ -16,6 +19,11 @@ if TYPE_CHECKING:
 
 _MAX_INT_BITS: Final = 14_000
 """Python writes ints of at most 4300 digits."""
+_EXT32: Final = 0xC9
+_FIXARRAY: Final = 0x90
+_FORMS_HEAD: Final = struct.Struct(">BIBB")
+"""The head of the extension FORMS, and that of the array in it."""
+_split_pair: Final = msgspec.msgpack.Decoder(tuple[msgspec.Raw, msgspec.Raw]).decode
 
 
 class Codec(Protocol):
@@ -23,6 +31,8 @@ class Codec(Protocol):
 
     takes_json: bool
     """The caller reads only JSON, so a whole result or chunk may be the extension JSON_TEXT."""
+    keeps_both: bool
+    """Readers of every kind get the payload, so it needs both_forms where the two forms differ."""
 
     def decode(self, data: bytes | memoryview, views: Container[str] | None = None) -> Any:
         """Decodes a payload; with Tool.views its buffers stay in data, where the codec can.
@@ -48,6 +58,8 @@ class Codec(Protocol):
 
 
 class _Msgpack:
+    keeps_both = False
+
     def __init__(self, *, tables: bool, takes_json: bool = False) -> None:
         self._tables = tables
         self.takes_json = takes_json
@@ -77,8 +89,55 @@ class _Msgpack:
         return head + b"".join(chunks)
 
 
+class _Kept(_Msgpack):
+    keeps_both = True
+
+    @override
+    def join(self, chunks: Sequence[bytes]) -> bytes:
+        forms = [forms_of(chunk) for chunk in chunks]
+        own = super().join([own for own, _ in forms])
+        if all(own is declared for own, declared in forms):
+            return _values.joined(for_every_reader(own))
+        return both_forms(own, super().join([declared for _, declared in forms]))
+
+
+def both_forms(own: bytes, declared: bytes) -> bytes:
+    """Joins a value's own encoding and the one in which its serializers for JSON have run."""
+    return b"".join((_forms_head(2, len(own) + len(declared)), own, declared))
+
+
+def for_every_reader(parts: _values.Parts) -> _values.Parts:
+    """Marks what Result.encode has given for KEPT. The host keeps an unmarked value from tokens."""
+    if not isinstance(parts, bytes):
+        head, memory = parts
+        return _forms_head(1, len(head) + memoryview(memory).nbytes) + head, memory
+    return parts if _count_of_forms(parts) else _forms_head(1, len(parts)) + parts
+
+
+def forms_of(payload: bytes) -> tuple[bytes, bytes]:
+    """Gives the own and the declared encoding, which are one object if the payload has only one."""
+    count = _count_of_forms(payload)
+    content = payload[_FORMS_HEAD.size :] if count else payload
+    if count < 2:
+        return content, content
+    own, declared = _split_pair(memoryview(payload)[_FORMS_HEAD.size - 1 :])
+    return bytes(own), bytes(declared)
+
+
+def _forms_head(count: int, size: int) -> bytes:
+    return _FORMS_HEAD.pack(_EXT32, size + 1, codes.FORMS, _FIXARRAY + count)
+
+
+def _count_of_forms(payload: bytes) -> int:
+    if len(payload) <= _FORMS_HEAD.size:
+        return 0
+    kind, _, code, array = _FORMS_HEAD.unpack_from(payload)
+    return int(array - _FIXARRAY) if kind == _EXT32 and code == codes.FORMS else 0
+
+
 class _Json:
     takes_json = False  # its payloads have no extensions
+    keeps_both = False
 
     def decode(self, data: bytes | memoryview, views: Container[str] | None = None) -> Any:
         del views  # JSON has no buffers
@@ -181,6 +240,8 @@ TABLES: Final[Codec] = _Msgpack(tables=True)
 """msgpack for callers that read data frames as tables."""
 FOR_JSON: Final[Codec] = _Msgpack(tables=False, takes_json=True)
 """msgpack for a host that turns it into JSON."""
+KEPT: Final[Codec] = _Kept(tables=True)
+"""msgpack for the results that a host keeps for an id or a job."""
 JSON: Final[Codec] = _Json()
 
 

@@ -31,6 +31,7 @@ MAP: Final = 20
 TABLE: Final = 21
 SHARED: Final = 22
 JSON_TEXT: Final = 23
+FORMS: Final = 24
 
 MAX_DEPTH: Final = 128
 MAX_LISTED: Final = 1 << 20

@@ -203,6 +203,7 @@ class StoredJob:
         seconds = None if wait is None else jobs.microseconds_of("timeout", wait) / 1e6
         options: Options = {"call_id": self.id, "timeout": seconds}
         options["on_progress"] = self._settings.options.get("on_progress")
+        options["declared"] = self._settings.invocation.declared
         settings = _with_only(self._settings, options)
         while True:
             try:
@@ -279,7 +280,7 @@ async def _ask(
     settings: Settings, request: Mapping[str, object], *, may_repeat: bool = True
 ) -> dict[str, Any]:
     options: Options = {"timeout": settings.options.get("timeout"), "idempotent": may_repeat}
-    options["declared"] = settings.invocation.declared  # the form of a submitted job's result
+    options["declared"] = settings.invocation.declared  # for a worker that gives only one form
     plain = dataclasses.replace(_with_only(settings, options), decoder=Decoder(None))
     answer: dict[str, Any] = await Call(plain, jobs.TOOL, dict(request), gather=True).next()
     return answer

@@ -56,6 +56,7 @@ from snakepit._sessions.state import GET, SET
 from snakepit._tools import hooks
 from snakepit._tools.results.result import knobs_of
 from snakepit._tools.toolloop import ToolLoop
+from snakepit._values.codec import KEPT, forms_of
 from snakepit.testing import _memoryhost
 from snakepit.testing._jobarguments import check_names
 from snakepit.testing._memoryjobs import JobRecord, JobStore, SubmittedJob
@@ -487,7 +488,10 @@ class Harness:
         request.id = hostmetadata.ATTEMPT + request.id
         request.payload, request.identity = job.args, record.identity
         request.metadata = job.metadata | {hostmetadata.JOB: record.job.id}
-        return self._open(request, ()).result()
+        request.codec = KEPT
+        own, declared = forms_of(self._open(request, ())._payload())  # noqa: SLF001  a class of this module
+        record.own_result = own
+        return _without_tables(declared if self._declared else own)
 
     def _begin(self, tool: str, arguments: dict[str, object], *, stream: bool) -> RunningCall:
         found = self._toolbox.tools.get(tool)
@@ -596,6 +600,13 @@ def _session_tools(
     return {GET: record.read, SET: change, memorytools.OPEN: open_memory, memorytools.HOLD: hold}
 
 
+def _without_tables(kept: bytes) -> Any:
+    """Decodes a job's result as that of any other call, in which data frames are maps."""
+    if not kept:
+        return None
+    return _values.decode(_values.encode(_values.decode(kept), strict=False, tables=False))
+
+
 class RunningCall:
     """A call that was started. Iterating gives its chunks."""
 
@@ -617,7 +628,6 @@ class RunningCall:
         Raises:
             Error: the call's error.
         """
-        self._wait(lambda: self._link.ended)
         return self._value()
 
     def __iter__(self) -> Iterator[Any]:
@@ -634,13 +644,18 @@ class RunningCall:
             yield result
 
     def _value(self) -> Any:
+        payload = self._payload()
+        return _values.decode(payload) if payload else None
+
+    def _payload(self) -> bytes:
         link = self._link
+        self._wait(lambda: link.ended)
         if link.error is not None:
             if link.error.__cause__ is not None:  # the link lives until a garbage collection
                 self._cause, link.error.__cause__ = link.error.__cause__, None
             # The error as a caller receives it, with the original exception as its cause.
             raise wire.from_proto(wire.to_proto(link.error)) from self._cause
-        return _values.decode(link.payload) if link.payload else None
+        return link.payload
 
     def _wait(self, ready: Callable[[], bool]) -> None:
         while not ready():

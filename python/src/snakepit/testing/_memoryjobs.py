@@ -49,14 +49,16 @@ class SubmittedJob:
     error: errors.Error | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class JobRecord:
     """A job, and what its run needs."""
 
     job: SubmittedJob
     submission: jobs.Submission
     identity: str
-    needs: list[SubmittedJob]
+    needs: list[JobRecord]
+    own_result: bytes = b""
+    """The encoded result of its latest attempt, as the jobs that need it get it."""
 
 
 @dataclass(slots=True)
@@ -79,7 +81,7 @@ class JobStore:
                 _cancel(self._find(job_id).job)
             elif request["op"] == "needed":
                 needs = self._find(running).needs if running else []
-                return {"jobs": [_outcome(job) for job in needs]}
+                return {"jobs": [_outcome(needed) for needed in needs]}
         return {"id": job_id}
 
     def run(
@@ -94,6 +96,7 @@ class JobStore:
                 raise errors.ConflictError(text)
             self._check_needs(record)
             job.state, job.result, job.error = "running", None, None
+            record.own_result = b""
         end: jobs.State = "failed"
         try:
             job.result, end = attempt(record), "done"
@@ -109,7 +112,7 @@ class JobStore:
 
     def _check_needs(self, record: JobRecord) -> None:
         enough = ("done", "failed", "cancelled") if record.submission.any_end else ("done",)
-        for needed in record.needs:
+        for needed in (r.job for r in record.needs):
             if needed.state in enough:
                 continue
             state: str = needed.state
@@ -140,8 +143,9 @@ class JobStore:
                 raise errors.ConflictError(text, hint="pass replace=True, or use another id")
             return
         needed = {self._find(name).job.id for name in submission.needs}
-        needs = [r.job for name, r in self.records.items() if name in needed] if needed else []
-        if needs and (job_id in needed or any(j.every or j.cron for j in (job, *needs))):
+        needs = [r for name, r in self.records.items() if name in needed] if needed else []
+        repeats = job.every or job.cron or any(r.job.every or r.job.cron for r in needs)
+        if needs and (job_id in needed or repeats):
             text = "a job that repeats neither needs nor is needed, and no job needs its own id"
             raise errors.InvalidArgumentsError(text)
         self.records.pop(job_id, None)
@@ -157,9 +161,10 @@ def _end_attempt(job: SubmittedJob, end: jobs.State) -> None:
         job.state, job.attempt = "queued", 0
 
 
-def _outcome(job: SubmittedJob) -> dict[str, Any]:
+def _outcome(record: JobRecord) -> dict[str, Any]:
+    job, result = record.job, record.own_result or _values.encode(None)
     error = job.error and {"reason": job.error.reason, "message": job.error.message}
-    return {"id": job.id, "state": job.state, "result": _values.encode(job.result), "error": error}
+    return {"id": job.id, "state": job.state, "result": result, "error": error}
 
 
 def _cancel(job: SubmittedJob) -> None:

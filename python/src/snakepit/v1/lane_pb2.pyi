@@ -11,6 +11,7 @@ class Form(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
     FORM_UNSPECIFIED: _ClassVar[Form]
     FORM_JSON: _ClassVar[Form]
+    FORM_BOTH: _ClassVar[Form]
 
 class Keep(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -19,6 +20,7 @@ class Keep(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     KEEP_NAMED: _ClassVar[Keep]
 FORM_UNSPECIFIED: Form
 FORM_JSON: Form
+FORM_BOTH: Form
 KEEP_UNSPECIFIED: Keep
 KEEP_RESUMABLE: Keep
 KEEP_NAMED: Keep

@@ -22,7 +22,7 @@ from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.fitting import Fitting
 from snakepit._tools.results.shaping import Plan, Shaping
 from snakepit._values import figures
-from snakepit._values.codec import JSON, TABLES
+from snakepit._values.codec import JSON, TABLES, both_forms
 from snakepit._values.libraries import imported
 from snakepit._values.pictures import Wish, wish
 
@@ -141,6 +141,8 @@ class Result:
         Raises:
             InvalidResultError: the value doesn't fit.
         """
+        if codec.keeps_both:
+            return self._in_both_forms(value, knobs, strict, pictures, sent_figures)
         filters = declared and not knobs.whole
         is_settled = self.takes_any or type(value) in self.exact_types
         needs_check = (knobs.check or filters) and not is_settled  # the check also converts
@@ -195,6 +197,21 @@ class Result:
             return encoded(converted)
         converted = self._checked(value, codec, knobs, is_dumped=False)[0]
         return parts if converted is value else encoded(converted)
+
+    def _in_both_forms(
+        self, value: Any, knobs: Knobs, strict: bool, pictures: str | None, later: list[Any] | None
+    ) -> Parts:
+        sent = [] if later is None else later
+        encode = functools.partial(
+            self.encode, value, TABLES, knobs, strict=strict, pictures=pictures, sent_figures=sent
+        )
+        try:
+            own = _values.joined(encode(declared=False))
+            declared = _values.joined(encode(declared=True))
+        finally:
+            if sent and later is None:
+                figures.close(sent)
+        return own if own == declared else both_forms(own, declared)
 
     def _in_form(
         self,
