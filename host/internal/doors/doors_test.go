@@ -105,7 +105,7 @@ func TestEachFieldOfARequestHasADoor(t *testing.T) {
 		if field.Name == "MorePayload" {
 			continue // it arrives as a part of Payload
 		}
-		if field.Name == "Identity" || field.Name == "Job" {
+		if field.Name == "Identity" || field.Name == "Job" || field.Name == "Form" {
 			continue // no caller may send it
 		}
 		isCarried := slices.ContainsFunc(doors, func(d door) bool { return slices.Contains(strings.Fields(d.carries), field.Name) })

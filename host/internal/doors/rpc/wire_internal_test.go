@@ -48,7 +48,7 @@ func TestEachFieldOfARequestReachesAnotherNode(t *testing.T) {
 	}
 	want := sent
 	// These are about the caller and the memory of the first node, and stay there.
-	sent.OtherNodes, sent.Awaited, sent.InPlace, sent.MorePayload = true, true, true, [][]byte{}
+	sent.OtherNodes, sent.Awaited, sent.InPlace, sent.MorePayload, sent.Form = true, true, true, [][]byte{}, driver.FormJSON
 	for field, value := range reflect.ValueOf(sent).Fields() {
 		if value.IsZero() {
 			t.Errorf("give %s a value in this test", field.Name)
