@@ -158,7 +158,7 @@ func fill(p *plan, v reflect.Value, n int, set func(int, reflect.Value) error) e
 	}
 	for i := range n {
 		if i == v.Len() {
-			more := min(n-i, max(3*i, 1+firstBytes/int(1+p.elem.t.Size()))) //nolint:gosec // a type's size fits
+			more := min(n-i, max(3*i, 1+firstBytes/int(1+p.elem.t.Size())))
 			v.Grow(more)
 			v.SetLen(i + more)
 		}

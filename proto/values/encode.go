@@ -71,13 +71,13 @@ func (e *encoder) finish() []byte {
 // maxSpareBuffer is the size up to which a buffer is used again.
 const maxSpareBuffer = 1 << 20
 
-// detach returns a buffer's content for a caller to keep, and an empty buffer for the next value. The content has room
-// for the line end that follows a text of JSON. A large buffer is given away itself, and spare is nil then.
+// detach returns a buffer's content for a caller to keep, and an empty buffer for the next value. A large buffer is
+// given away itself, and spare is nil then.
 func detach(buf []byte) (content, spare []byte) {
 	if cap(buf) > maxSpareBuffer {
 		return buf, nil
 	}
-	return bytes.Clone(append(buf, 0))[:len(buf)], buf[:0]
+	return bytes.Clone(buf), buf[:0]
 }
 
 // raw writes bytes as they are.

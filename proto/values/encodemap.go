@@ -18,7 +18,7 @@ func (e *encoder) stringMap(m map[string]any) error {
 	defer e.dropMembers(start)
 	for key, value := range m {
 		if !utf8.ValidString(key) {
-			return e.mapping(planOf(reflect.TypeOf(m)), reflect.ValueOf(m))
+			return e.mapping(planOf(reflect.TypeFor[map[string]any]()), reflect.ValueOf(m))
 		}
 		e.members = append(e.members, textEntry{key, value})
 	}

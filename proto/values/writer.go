@@ -18,7 +18,6 @@ func appendBool(b []byte, v bool) []byte {
 	return append(b, msgpcode.False)
 }
 
-//nolint:gosec // each conversion follows its bound
 func appendUint(b []byte, n uint64) []byte {
 	switch {
 	case n <= math.MaxInt8:

@@ -17,7 +17,7 @@ func memberOf(object []byte, path ...string) (value []byte, offset int) {
 			return nil, 0
 		case t.Depth != depth || t.Delim == ':' || t.Delim == ',':
 		case !isNext:
-			isNext = t.IsKey && t.Delim == 0 && string(t.Value) == `"`+path[depth-1]+`"`
+			isNext = t.IsKey && t.Delim == 0 && string(t.Value) == `"`+path[depth-1]+`"` //nolint:gosec // depth stays within the path
 		case depth < len(path) && t.Delim != '{':
 			return nil, 0
 		case depth < len(path):
