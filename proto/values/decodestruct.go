@@ -172,11 +172,12 @@ func (d decoder) items(p *plan, v reflect.Value) error {
 		return faultf("expected a tuple of %d items, got %d", len(p.fields), n)
 	}
 	for i := range p.fields {
-		if f := &p.fields[i]; err == nil {
-			err = atIndex(d.value(f.of.plan(), fieldAt(v, f.index)), i)
+		f := &p.fields[i]
+		if err := d.value(f.of.plan(), fieldAt(v, f.index)); err != nil {
+			return atIndex(err, i)
 		}
 	}
-	return err
+	return nil
 }
 
 // option reads a map into that option of a union whose constants the map has.

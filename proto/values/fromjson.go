@@ -35,7 +35,8 @@ func (s *jsonScanner) document() error {
 		return err
 	}
 	s.inParts = inParts
-	if s.skipSpace(); s.at < len(s.text) {
+	s.skipSpace()
+	if s.at < len(s.text) {
 		return faultf("something follows after the JSON value, at byte %d", s.at)
 	}
 	return nil
@@ -173,7 +174,8 @@ func (s *jsonScanner) member() error {
 	}
 	s.buf = appendStr(s.buf, key)
 	end := len(s.buf)
-	if s.skipSpace(); s.accept(':') {
+	s.skipSpace()
+	if s.accept(':') {
 		err = s.value()
 	} else {
 		err = s.unexpected("after object key")

@@ -129,7 +129,8 @@ func appendFloat(b []byte, f float64, size int) []byte {
 	if ok {
 		return b
 	}
-	if b = strconv.AppendFloat(b, f, 'f', -1, size); f == math.Trunc(f) {
+	b = strconv.AppendFloat(b, f, 'f', -1, size)
+	if f == math.Trunc(f) {
 		b = append(b, ".0"...)
 	}
 	return b

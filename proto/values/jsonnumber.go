@@ -54,7 +54,8 @@ func (s *jsonScanner) numeral(n *numeral) error {
 		for n.count == 0 && s.accept('0') {
 			n.places++
 		}
-		if n.places += s.digits(n); n.places == 0 {
+		n.places += s.digits(n)
+		if n.places == 0 {
 			return s.unexpected("after decimal point in numeric literal")
 		}
 	}

@@ -91,7 +91,8 @@ func appendEscape(b, text []byte) (_, rest []byte) {
 func (s *jsonScanner) string() (content []byte, err error) {
 	s.at++
 	n := plainLen(s.text[s.at:], '"')
-	if content = s.text[s.at : s.at+n]; s.at+n < len(s.text) && s.text[s.at+n] == '"' {
+	content = s.text[s.at : s.at+n]
+	if s.at+n < len(s.text) && s.text[s.at+n] == '"' {
 		s.at += n + 1
 	} else if content, err = s.unescaped(); err != nil {
 		return nil, err
