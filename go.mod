@@ -55,7 +55,6 @@ require (
 require (
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/netresearch/go-cron v0.19.0
-	github.com/segmentio/asm v1.2.1
 	github.com/segmentio/encoding v0.5.4
 	modernc.org/sqlite v1.64.0
 )
@@ -105,6 +104,7 @@ require (
 	github.com/prometheus/common v0.74.0 // indirect
 	github.com/prometheus/procfs v0.23.0 // indirect
 	github.com/remyoudompheng/bigfft v0.0.0-20230129092748-24d4a6f8daec // indirect
+	github.com/segmentio/asm v1.1.3 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
 	go.opentelemetry.io/auto/sdk v1.2.2 // indirect
 	go.opentelemetry.io/otel/log v1.48.0 // indirect

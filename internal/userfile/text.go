@@ -6,7 +6,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	simd "github.com/segmentio/asm/utf8"
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -36,7 +35,7 @@ func Text(content []byte) ([]byte, error) {
 
 // Verbatim is [Text] for a tool's data and for secrets, which keep their line ends and zero bytes.
 func Verbatim(content []byte) ([]byte, error) {
-	if !bytes.HasPrefix(content, []byte("\uFEFF")) && simd.Valid(content) { // HTTP bodies come here, and aren't copied.
+	if !bytes.HasPrefix(content, []byte("\uFEFF")) && utf8.Valid(content) { // HTTP bodies come here, and aren't copied.
 		return content, nil
 	}
 	text, _, err := transform.Bytes(Decoder(content, nil), content)

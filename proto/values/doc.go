@@ -28,7 +28,7 @@
 // # Speed
 //
 // Reflection makes a plan once for each type (plan.go), and values are then written and read by it, straight to and
-// from bytes. ToJSON and FromJSON convert in one pass. github.com/segmentio/asm checks long texts for UTF-8.
+// from bytes. ToJSON and FromJSON convert in one pass.
 //
 // # Concurrency
 //
