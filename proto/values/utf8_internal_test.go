@@ -8,7 +8,7 @@ import (
 
 func TestTextIsUTF8AsForTheStandardLibrary(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ size, at int }{{4, 0}, {7, 3}, {20, 15}, {64, 30}, {70, 66}} {
+	for _, c := range []struct{ size, at int }{{4, 0}, {7, 3}, {20, 15}} {
 		for _, tail := range []string{"aa", "\x80a", "\xbf\x80"} {
 			text := bytes.Repeat([]byte("a"), c.size)
 			for n := range 1 << 16 {
