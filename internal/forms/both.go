@@ -89,6 +89,6 @@ func hasTable(data []byte) bool {
 				h.content = 0
 			}
 		}
-		data = data[uint64(h.size)+h.content:]
+		data = data[h.size+h.content:]
 	}
 }

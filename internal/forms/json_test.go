@@ -36,8 +36,11 @@ func TestTextOfAWorkerIsHandedThroughWithoutACopy(t *testing.T) {
 func TestListOfChunksMayMixTextWithEveryOtherValue(t *testing.T) {
 	t.Parallel()
 	others := []any{
-		nil, true, 1, -1, 200, -200, 1 << 20, -1 << 20, math.MaxInt64, math.MinInt64, float32(0.5), 0.1, values.UUID{}, values.Decimal("1.5"),
-		map[string]any{"a": []any{1, "b"}}, make([]any, 16), make([]any, 1<<16),
+		nil, true, 1, -1, 200, -200, 1 << 20, -1 << 20, math.MaxInt64, math.MinInt64, float32(0.5), 0.1,
+		values.UUID{},
+		values.Decimal("1.5"),
+		map[string]any{"a": []any{1, "b"}},
+		make([]any, 16), make([]any, 1<<16),
 		map[int]int{0: 0, 1: 0, 2: 0, 3: 0, 4: 0, 5: 0, 6: 0, 7: 0, 8: 0, 9: 0, 10: 0, 11: 0, 12: 0, 13: 0, 14: 0, 15: 0},
 	}
 	for _, size := range []int{0, 31, 32, 256, 1 << 16} {

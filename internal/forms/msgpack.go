@@ -4,7 +4,7 @@ import "github.com/vmihailenco/msgpack/v5/msgpcode"
 
 // head is what the first bytes of a msgpack value say.
 type head struct {
-	size    int    // of the head itself, with an extension's code
+	size    uint64 // of the head itself, with an extension's code
 	content uint64 // how many bytes follow the head
 	items   uint64 // how many values follow the head
 }
@@ -32,7 +32,7 @@ func headOf(data []byte) (h head, ok bool) {
 	default:
 		h = headWithLength(data)
 	}
-	return h, h.size > 0 && uint64(h.size)+h.content <= uint64(len(data))
+	return h, h.size > 0 && h.size+h.content <= uint64(len(data))
 }
 
 // headWithLength reads a head whose length follows its first byte. It returns the zero head for any other byte.
@@ -58,8 +58,8 @@ func headWithLength(data []byte) head {
 }
 
 // lengthOf reads the number of width bytes after the first byte, and says where that number ends.
-func lengthOf(data []byte, width int) (end int, n uint64) {
-	for _, b := range data[1:min(1+width, len(data))] {
+func lengthOf(data []byte, width uint64) (end, n uint64) {
+	for _, b := range data[1:min(1+width, uint64(len(data)))] {
 		n = n<<8 | uint64(b)
 	}
 	return 1 + width, n
@@ -73,7 +73,7 @@ func cut(data []byte) (value, rest []byte, ok bool) {
 		if !ok {
 			return nil, nil, false
 		}
-		rest = rest[uint64(h.size)+h.content:]
+		rest = rest[h.size+h.content:]
 		left += h.items
 	}
 	return data[:len(data)-len(rest)], rest, true
@@ -85,7 +85,7 @@ func extension(value []byte, code byte) (content []byte, ok bool) {
 		return nil, false
 	}
 	h, ok := headOf(value)
-	if !ok || value[h.size-1] != code || uint64(h.size)+h.content != uint64(len(value)) {
+	if !ok || value[h.size-1] != code || h.size+h.content != uint64(len(value)) {
 		return nil, false
 	}
 	return value[h.size:], true

@@ -84,7 +84,7 @@ func writeResult(w http.ResponseWriter, m driver.Message, wanted string) error {
 func writeLine(w http.ResponseWriter, text []byte) {
 	w.Header().Set("Content-Type", typeJSON)
 	w.Header().Set("Content-Length", strconv.Itoa(len(text)+1))
-	_, _ = w.Write(text) //nolint:gosec // JSON, which no browser runs; an error says that the client has left
+	_, _ = w.Write(text) // An error says that the client has left
 	_, _ = io.WriteString(w, "\n")
 }
 
