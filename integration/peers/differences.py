@@ -45,8 +45,7 @@ ARGUMENTS = [
     Row(
         "a field's own name beside its alias",
         "takes both, whatever the model's config. A key that is one field's alias and "
-        "another's name is the alias among aliases, the name among names, "
-        "and refused among both",
+        "another's name is always the alias",
         "takes only the alias, unless the model sets `populate_by_name`",
         "as FastAPI",
     ),
@@ -67,9 +66,9 @@ RESULTS = [
     ),
     Row(
         "a result that doesn't fit its hint",
-        'fails, also for what could be converted, such as `"7"` for an `int`',
-        "converts it, or fails",
+        'converts it, as `"7"` for an `int`, or fails',
         SAME,
+        "fails",
     ),
     Row(
         "a dict or an object in a model's place",
@@ -85,11 +84,10 @@ RESULTS = [
     ),
     Row(
         "an iterator in a list's place",
-        "fails. Return `list(…)`, or yield",
         "a list",
+        SAME,
         "an empty list",
     ),
-    Row("a time in UTC", "ends in `+00:00`", "ends in `Z`", "ends in `Z`"),
     Row(
         "`timedelta` in a result",
         "seconds, such as `90.0`",

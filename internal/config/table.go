@@ -271,7 +271,7 @@ func callKnobs() []Knob {
 		},
 		{
 			Name: "filter_results", Kind: Bool, Default: "true", Scope: OfPool, Layer: layer, Effect: ByWorkers,
-			Text: "Whether a Python tool's results for tokens, JWTs and MCP have only the fields that its return hint declares. With false, they have all that the tool returns, as at the socket, so return nothing that those callers mustn't see.",
+			Text: "Whether a Python tool's results have only the fields that its return hint declares. With false, every caller also gets the other fields that the tool returns, so return nothing that a caller mustn't see.",
 			slot: in(func(s *Settings) *bool { return &s.FilterResults }),
 		},
 		{

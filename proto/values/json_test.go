@@ -27,7 +27,7 @@ func TestJSONIsReadable(t *testing.T) {
 		{[]any{1.0, 0.1, 1e300, 1e-9, float32(0.1)}, `[1.0,0.1,1e+300,1e-09,0.1]`},
 		{new(big.Int).Lsh(big.NewInt(1), 70), `1180591620717411303424`},
 		{[]byte("hi"), `"aGk="`},
-		{time.Date(2024, 2, 29, 12, 30, 0, 0, time.UTC), `"2024-02-29T12:30:00+00:00"`},
+		{time.Date(2024, 2, 29, 12, 30, 0, 0, time.UTC), `"2024-02-29T12:30:00Z"`},
 		{values.Date{Year: 2024, Month: 2, Day: 29}, `"2024-02-29"`},
 		{90 * time.Second, `90.0`},
 		{values.Decimal("1.50"), `"1.50"`},

@@ -14,7 +14,15 @@ func appendRFC3339(b []byte, t time.Time) ([]byte, error) {
 		offset = inWholeMinutes(offset, t.Year() == 9999)
 	}
 	b, err := appendLocal(b, t, offset)
-	return appendOffset(b, offset), err
+	return appendJSONOffset(b, offset), err
+}
+
+// appendJSONOffset writes UTC as Z, which pydantic does too where a worker writes the JSON.
+func appendJSONOffset(b []byte, offset int) []byte {
+	if offset == 0 {
+		return append(b, 'Z')
+	}
+	return appendOffset(b, offset)
 }
 
 // inWholeMinutes rounds an offset up, which moves the time of day forward and so keeps Python's first datetime in the year 1.
@@ -34,10 +42,10 @@ func (c Clock) MarshalJSON() ([]byte, error) { return appendJSON(nil, c) }
 func (c Clock) rfc3339() string {
 	c.Zone, _, _ = strings.Cut(c.Zone, "[")
 	offset, ok := offsetOf([]byte(c.Zone))
-	if !ok || len(c.Zone) <= len("+01:00") {
+	if !ok {
 		return c.String()
 	}
 	whole := inWholeMinutes(offset, false)
-	c.Second, c.Zone = c.Second+whole-offset, string(appendOffset(nil, whole))
+	c.Second, c.Zone = c.Second+whole-offset, string(appendJSONOffset(nil, whole))
 	return c.String()
 }

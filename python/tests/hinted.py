@@ -1,6 +1,8 @@
 """Tools with one parameter x, for tests of type hints."""
 
 import json
+import sys
+from collections.abc import Callable
 from typing import Any
 
 import pytest
@@ -36,3 +38,14 @@ def refusal(hint: Any, value: object) -> errors.InvalidArgumentsError:
 def schema_of(hint: Any, **more: Any) -> dict[str, Any]:
     found: dict[str, Any] = json.loads(signature_of(hint, **more).input_schema)["properties"]["x"]
     return found
+
+
+def python_calls(work: Callable[[], object]) -> int:
+    """Counts the functions in Python that some work calls."""
+    calls = []
+    sys.setprofile(lambda _frame, event, _argument: calls.append(event == "call"))
+    try:
+        work()
+    finally:
+        sys.setprofile(None)
+    return sum(calls)

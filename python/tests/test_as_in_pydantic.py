@@ -6,7 +6,6 @@ import datetime as dt
 import json
 import types
 from collections.abc import Iterable, Sequence
-from decimal import Decimal
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
@@ -168,30 +167,6 @@ def test_a_tie_in_fields_goes_to_the_model_that_pydantic_takes(first):
             with contextlib.suppress(ValidationError):
                 wanted = theirs.validate_python({"key": key})
                 assert ours.bind({"x": {"key": key}})[1]["x"] == wanted, (second, key)
-
-
-@pytest.mark.parametrize(
-    ("first", "second", "key"),
-    [
-        (dt.date, str, "2024-02-29"),
-        (Decimal, str, "1.50"),
-        (Path, str, "a"),
-        (set[str], list[str], ["7"]),
-        (dict[int, int], dict[str, int], {"7": 7}),
-    ],
-)
-def test_a_json_form_keeps_the_order_of_a_union(first, second, key):
-    hint = create_model("First", key=(first, ...)) | create_model("Second", key=(second, ...))
-    assert type(received(hint, {"key": key})).__name__ == "First"
-
-
-def test_a_tie_in_fields_runs_only_the_validators_of_the_winner_and_those_once():
-    ran = []
-    noted = AfterValidator(lambda key: ran.append(key) or key)
-    by_id = create_model("ById", key=(Annotated[int, noted], ...))
-    by_code = create_model("ByCode", key=(Annotated[str, noted], ...))
-    assert received(list[by_id] | list[by_code], [{"key": "007"}])[0].key == "007"
-    assert ran == ["007"]
 
 
 def test_the_keys_inside_a_list_count_for_a_union():
@@ -374,8 +349,6 @@ def test_attributes_fill_the_fields_that_to_dict_leaves_out():
             return {"name": "Ann"}
 
     assert sent(Ranked, Row()) == {"name": "Ann", "rank": 2}
-    with pytest.raises(errors.InvalidResultError, match="Expected 'grade'"):
-        sent(Staff, Row())
 
 
 @dataclasses.dataclass

@@ -4,6 +4,7 @@ import collections
 import dataclasses
 import datetime as dt
 import enum
+import functools
 import math
 from collections.abc import Iterator
 from decimal import Decimal
@@ -19,9 +20,10 @@ from numpy.typing import NDArray
 from pydantic import BaseModel, Field, field_validator, model_validator
 from typing_extensions import TypedDict
 
+from hinted import python_calls
 from snakepit import Marker, errors, tool
-from snakepit._tools.results import fitting
-from snakepit._values import build
+from snakepit._tools.results.result import DEFAULT_KNOBS, Result
+from snakepit._values.codec import MSGPACK
 from snakepit.testing import Harness
 from test_results import giving, result
 
@@ -68,10 +70,10 @@ ROW = {"id": 1, "price": 2.5}
 
 MISFITS = [
     (int, None, "$"),
-    (int, "7", "$"),
+    (int, "seven", "$"),
     (int, 2.5, "$"),
     (int, Decimal("2.5"), "$"),
-    (float, "2.5", "$"),
+    (float, "x", "$"),
     (str, 7, "$"),
     (None, 7, "$"),
     (dict, [1], "$"),
@@ -83,23 +85,23 @@ MISFITS = [
     (list[int], [1, None], "$[1]"),
     (list[int], np.array([1.0, 2.5]), "$[1]"),
     (list[float], np.zeros((2, 2)), "$[0]"),
-    (list[list[int]], [[1], [2, "3"]], "$[1][1]"),
+    (list[list[int]], [[1], [2, "x"]], "$[1][1]"),
     (list[Literal["a", "b"]], ["a", "c"], "$[1]"),
     (list[Annotated[int, msgspec.Meta(ge=0)]], [1, -1], "$[1]"),
-    (list[int | None], [1, None, "3"], "$[2]"),
+    (list[int | None], [1, None, "x"], "$[2]"),
     (list[int] | None, [1.5], "$[0]"),
     (tuple[int, str], (1, 2), "$[1]"),
     (tuple[int, str], (1,), "$"),
-    (dict[str, int], {"a": "1"}, "$[...]"),
-    (dict[str, int], {1.5: 1}, "$[...]"),
+    (dict[str, int], {"a": "x"}, "$[...]"),
+    (dict[str, int], {1.5: 1}, "$"),
     (Row, {"id": 1}, "$.price"),
     (Row, {"id": 1, "cost": 2.5}, "$.price"),
     (list[Row], [ROW, ROW | {"note": 3}], "$[1].note"),
     (list[Row], [ROW, None], "$[1]"),
-    (list[Row], pd.DataFrame([ROW, ROW | {"id": "2"}]), "$[1].id"),
+    (list[Row], pd.DataFrame([ROW, ROW | {"id": "x"}]), "$[1].id"),
     (list[Line], [Line(1), Line(2, [3])], "$[1].tags[0]"),
     (Point, Point(1, None), "$.y"),
-    (Tree, Tree(1, [Tree(None, [])]), "$.children[0].size"),
+    (Tree, Tree(1, [Tree("x", [])]), "$.children[0].size"),
     (Model, None, "$"),
     (Model, {"id": "x"}, "$.id"),
     (Model, SimpleNamespace(id=None), "$.id"),
@@ -117,8 +119,7 @@ MISFITS = [
 def test_misfit_fails_the_call_with_its_path(hint, value, path, declared):
     with pytest.raises(errors.InvalidResultError) as refused:
         result(hint, value, declared=declared)
-    is_unencodable = type(value) is SimpleNamespace and not declared
-    assert refused.value.path.startswith("$" if is_unencodable else path)
+    assert refused.value.path.startswith(path)
 
 
 FITS = [
@@ -128,6 +129,10 @@ FITS = [
     (float, Decimal("0.5"), 0.5),
     (int, np.int64(7), 7),
     (int, 7.0, 7),
+    (int, "7", 7),
+    (int, np.int64(2**53 + 1), 2**53 + 1),
+    (dt.date, "2024-01-02", dt.date(2024, 1, 2)),
+    (list[int], {1: 2}.keys(), [1]),
     (int, 2**70, 2**70),
     (bool, np.True_, True),
     (Decimal, 0, 0),
@@ -160,12 +165,6 @@ def test_gap_of_pandas_fits_none():
     assert result(Model, row, declared=True) == {"id": 1, "stock": None}
 
 
-def test_further_key_is_sent_whole_and_dropped_where_declared():
-    rows = [ROW, ROW | {"day": dt.date(2020, 1, 2)}]
-    assert result(list[Row], rows) == rows
-    assert result(list[Row], rows, declared=True) == [ROW, ROW]
-
-
 @FORMS
 def test_chunk_and_item_of_a_batch_are_checked(declared):
     class Tools:
@@ -189,12 +188,12 @@ def test_chunk_and_item_of_a_batch_are_checked(declared):
             lambda: tools.call("double", n=1),
             lambda: tools.call("later"),
         ):
-            with pytest.raises(errors.InvalidResultError, match="Expected `int`"):
+            with pytest.raises(errors.InvalidResultError, match="valid integer"):
                 work()
 
 
 @FORMS
-def test_check_runs_a_validator_once_and_changes_nothing_that_is_sent(declared):
+def test_check_runs_a_validator_once(declared):
     runs = []
 
     class Price(BaseModel):
@@ -211,7 +210,7 @@ def test_check_runs_a_validator_once_and_changes_nothing_that_is_sent(declared):
             return data
 
     got = result(list[Bill], [{"price": {"cents": 1}}], declared=declared)
-    assert (got, runs) == ([{"price": {"cents": 100 if declared else 1}}], [100])
+    assert (got, runs) == ([{"price": {"cents": 100}}], [100])
 
 
 @FORMS
@@ -227,13 +226,11 @@ def test_check_runs_a_validator_once_and_changes_nothing_that_is_sent(declared):
     ],
     ids=["typed dicts", "dicts", "columns", "array", "dataclasses", "models"],
 )
-def test_rows_of_exact_types_take_no_step_each(hint, value, declared, monkeypatch):
-    steps = []
-    for owner, name in (fitting.Fitting, "_distance"), (build, "_are_flat"):
-        real = getattr(owner, name)
-        monkeypatch.setattr(owner, name, lambda *a, real=real: steps.append(1) or real(*a))
-    result(hint, value, declared=declared)
-    assert len(steps) <= 1
+def test_rows_of_exact_types_take_no_step_each(hint, value, declared):
+    encode = functools.partial(Result("give", hint, {}).encode, strict=True, declared=declared)
+    for _ in range(20):  # the first results are compiled and sampled
+        encode(value, MSGPACK, DEFAULT_KNOBS)
+    assert python_calls(lambda: encode(value, MSGPACK, DEFAULT_KNOBS)) < 100
 
 
 @FORMS

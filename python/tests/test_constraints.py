@@ -132,7 +132,7 @@ def test_value_that_pydantic_changes_arrives_changed() -> None:
     assert take(Annotated[int, pydantic.AfterValidator(lambda v: v + 1)], 1) == 2
     assert take(Annotated[int, pydantic.BeforeValidator(len)], "abc") == 3
     assert take(pydantic.Json[list[int]], "[1]") == [1]
-    assert "Expected `int`" in str(refusal(Annotated[int, pydantic.Field(strict=True)], "1"))
+    assert "valid integer" in str(refusal(Annotated[int, pydantic.Field(strict=True)], "1"))
 
 
 class Odd(at.BaseMetadata):

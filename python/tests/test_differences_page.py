@@ -36,7 +36,6 @@ pydantic checks the fields of a model by its own rules.
 A field that the returned model excludes or masks stays hidden, although the declared model has it.
 The exception is a model inside a returned dict: the declared model reads it as in FastAPI.
 A returned instance isn't validated again, whatever its `revalidate_instances` says.
-A validator in the return hint, outside a model, keeps the pool from starting; write a serializer.
 
 ## Missing from snakepit_bridge
 

@@ -135,16 +135,13 @@ def test_a_field_that_a_result_loses_is_named_once(lines, hint, value, want):
     assert named(lines) == want
 
 
-def test_a_field_of_a_chunk_is_named_for_each_tool_and_not_for_callers_who_get_it(lines):
+def test_a_field_of_a_chunk_is_named_for_each_tool(lines):
     @tool
     def chat() -> Iterator[Event]:
         yield Token("token", "hi")
 
     with Harness(chat) as tools:
-        assert list(tools.stream("chat")) == [ROW]
-    assert named(lines) == []
-    with Harness(chat, declared=True) as tools:
-        list(tools.stream("chat"))
+        assert list(tools.stream("chat")) == [{"kind": "token"}]
     with Harness(giving(Event, ROW), declared=True) as tools:
         tools.call("give")
     assert named(lines) == ["text", "text"]

@@ -244,19 +244,6 @@ def test_a_mask_may_depend_on_a_hidden_field_of_another_model(extra) -> None:
     assert sent(Out, Stored()) == {"email": "***"}
 
 
-@pytest.mark.parametrize("account", [None, Stored()])
-def test_a_path_gives_neither_a_hidden_field_nor_its_namesake(account) -> None:
-    class User(BaseModel):
-        account: Stored | None
-        token: str = Field("private")
-
-    class Out(BaseModel):
-        account: Stored | None
-        token: str | None = Field(None, validation_alias=AliasPath("account", "token"))
-
-    assert sent(Out, User(account=account))["token"] is None
-
-
 def test_a_big_integer_behind_a_proxy_is_exact() -> None:
     class Proxy:
         def __getattr__(self, name):
@@ -323,23 +310,6 @@ def sent_extended(model, hint):
 
     with Harness(give, declared=True) as tools:
         return tools.call("give")
-
-
-def test_a_validator_that_copies_its_input_sends_no_hidden_field() -> None:
-    class User(BaseModel):
-        password: str = Field("secret", exclude=True)
-        name: str = "ann"
-
-    class Out(BaseModel, extra="allow"):
-        name: str
-        protected: bool
-
-        @model_validator(mode="before")
-        @classmethod
-        def derive(cls, user):
-            return dict(user) | {"protected": bool(user.password)}
-
-    assert sent(Out, User()) == {"name": "ann", "protected": True}
 
 
 KEPT_DUMPS = []

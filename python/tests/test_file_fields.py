@@ -12,9 +12,9 @@ import pytest
 from hinted import refusal, schema_of, take
 from snakepit import File, _values, tool
 from snakepit._tools.hints import Definitions, Reader
-from snakepit._tools.results.dumper import Dumper
 from snakepit.client import _payloads
 from snakepit.testing import Harness
+from test_results import result
 
 SCAN = File("a.bin", b"\xff\x00abc")
 AS_JSON = {"$file": "a.bin", "content": "/wBhYmM="}
@@ -69,7 +69,7 @@ def result_of(hint: Any, value: Any) -> Any:
 
 def declared_result_of(hint: Any, value: Any) -> Any:
     """Gives what HTTP and MCP get."""
-    return _values.decode(_values.encode(Dumper(hint, aliases=False).dump(value), strict=True))
+    return result(hint, value, declared=True)
 
 
 @pytest.mark.parametrize("kind", [Doc, Strict, Arbitrary, Checked])

@@ -46,12 +46,12 @@ def test_list_of_chunks_has_two_forms_only_if_a_chunk_has():
     assert forms_of(KEPT.join([])) == (b"\x90", b"\x90")
 
 
-def test_mark_leaves_a_buffer_where_it_is_and_is_set_once():
+def test_mark_leaves_a_buffer_where_it_is():
     buffer = memoryview(b"abcd").cast("H")
     head, memory = for_every_reader((b"\xc4\x04", buffer))
     assert memory is buffer
     marked = head + bytes(memory)
-    assert marked == for_every_reader(b"\xc4\x04abcd") == for_every_reader(marked)
+    assert marked == for_every_reader(b"\xc4\x04abcd")
 
 
 @pytest.mark.parametrize(("declared", "number"), [(False, "4242"), (True, "****")])

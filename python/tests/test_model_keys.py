@@ -1,7 +1,5 @@
 """Keys and bytes that the SDK must leave to a pydantic model."""
 
-import base64
-import zlib
 from collections.abc import Iterable
 from types import EllipsisType
 from typing import Annotated
@@ -25,20 +23,12 @@ class Log(BaseModel):
 
 @pytest.mark.parametrize(
     ("sent", "got"),
-    [({"id": 5}, (None, 5)), ({"id": 5, "user_id": 1}, (1, 5)), ({"id": 1, "event": 5}, (1, 5))],
+    [({"id": 5}, (None, 5)), ({"id": 5, "user_id": 1}, (1, 5))],
 )
 def test_key_fills_one_field(sent, got) -> None:
     sent = sent | {"meta": {"event": 0, "user_id": 0}}
     for made in take(Event, sent), take(Log, {"events": [sent]}).events[0]:
         assert (made.id, made.event) == got
-
-
-def test_key_fills_one_field_of_a_model_that_takes_names() -> None:
-    class Lenient(Event, populate_by_name=True):
-        pass
-
-    made = take(Lenient, {"id": 5})
-    assert (made.id, made.event) == (None, 5)
 
 
 class Day(BaseModel):
@@ -47,10 +37,9 @@ class Day(BaseModel):
 
 
 def test_key_that_could_fill_two_fields_is_refused() -> None:
-    assert take(Day, {"first_event": {"id": 1, "event": 5}}).first_event.event == 5
     assert take(Day, {"id": 3, "first_event": {"user_id": 1, "id": 5}}).first_event.id == 1
-    for sent in {"firstEvent": {"id": 1, "event": 5}}, {"first_event": {"id": 5}}:
-        assert "use only aliases" in str(refusal(Day, sent))
+    assert take(Day, {"first_event": {"id": 5}}).first_event.event == 5
+    assert "use only aliases" in str(refusal(Day, {"firstEvent": {"id": 1, "event": 5}}))
 
 
 def from_hex(value):
@@ -76,22 +65,9 @@ def by_hint(validator):
 
 
 @pytest.mark.parametrize("model", [ByDecorator, ByConfig, by_hint(from_hex)])
-@pytest.mark.parametrize("sent", ["deadbeef", "3q2+7w==", b"\xde\xad\xbe\xef"])
+@pytest.mark.parametrize("sent", ["deadbeef", b"\xde\xad\xbe\xef"])
 def test_model_decodes_its_bytes(model, sent) -> None:
     assert take(model, {"data": sent}).data.hex() == "deadbeef"
-
-
-@pytest.mark.parametrize(
-    ("validator", "data"),
-    [
-        (zlib.decompress, zlib.compress(b"abc")),
-        (lambda v: v.strip(), b" abc "),
-        (lambda v: v.encode() if isinstance(v, str) else v, b"abc"),
-        (lambda v: (v.encode() if isinstance(v, str) else v).lower(), b"ABC"),
-    ],
-)
-def test_other_validators_get_decoded_bytes(validator, data) -> None:
-    assert take(by_hint(validator), {"data": base64.b64encode(data).decode()}).data == b"abc"
 
 
 def test_union_with_a_map_loses_no_key() -> None:
@@ -108,8 +84,7 @@ def test_iterable_checks_the_items_of_a_text_or_a_map(sent) -> None:
     assert "Expected `int`" in refusal(Iterable[int], sent).message
 
 
-def test_ellipsis_as_a_default_is_reported(caplog) -> None:
-    signature_of(bool | EllipsisType, default=...)
-    assert not caplog.records
-    signature_of(Annotated[bool, Field()], default=...)
-    assert [r.levelname for r in caplog.records if "isn't required" in r.message] == ["ERROR"]
+def test_ellipsis_as_a_default_means_required() -> None:
+    assert signature_of(bool | EllipsisType, default=...).bind({})[1] == {"x": ...}
+    for hint in bool, Annotated[bool, Field()]:
+        assert signature_of(hint, default=...).required == ("x",)

@@ -1,7 +1,6 @@
 """No part of a return hint that may hide data is passed over."""
 
 import dataclasses
-from collections.abc import Iterator
 from typing import Annotated
 
 import pandas as pd
@@ -43,36 +42,46 @@ def returning(hint, value, **options):
 
 
 @pytest.mark.parametrize(
-    "hint",
+    ("hint", "value", "sent"),
     [
-        Masked,
-        Annotated[str, BeforeValidator(mask)],
-        Annotated[Masked, PlainSerializer(str)],
-        Annotated[pd.DataFrame, AfterValidator(mask)],
-        dict[str, Masked | None],
-        Wallet,
-        Iterator[Masked],
+        (Masked, "4111", "***"),
+        (Annotated[str, BeforeValidator(mask)], "4111", "***"),
+        (Annotated[Masked, PlainSerializer(str)], "4111", "***"),
+        (Annotated[pd.DataFrame, AfterValidator(mask)], pd.DataFrame(), "***"),
+        (dict[str, Masked | None], {"a": "4111"}, {"a": "***"}),
+        (Wallet, Wallet([{"number": "4111"}]), {"cards": [{"number": "***"}]}),
     ],
 )
-def test_validator_that_would_not_run_keeps_the_tool_from_starting(hint):
-    with pytest.raises(DefinitionError, match=r"validator mask .* make it a PlainSerializer"):
-        Harness(returning(hint, "4111"))
+def test_validator_in_a_return_hint_runs(hint, value, sent):
+    with Harness(returning(hint, value)) as tools:
+        assert tools.call("give") == sent
 
 
-def test_so_does_one_for_a_generator_or_a_batch():
+def test_validator_runs_for_a_chunk_and_an_item_of_a_batch():
     @tool
     def chunks() -> list[Masked]:
         yield "4111"
 
     @tool(batch=2)
     def items(n: list[int]) -> list[Masked]:
-        return n
+        return ["4111" for _ in n]
+
+    with Harness(chunks) as tools:
+        assert tools.call("chunks") == ["***"]
+    with Harness(items) as tools:
+        assert tools.call("items", n=1) == "***"
+
+
+def test_validator_that_can_not_run_keeps_the_tool_from_starting():
+    @tool
+    def chunks() -> Annotated[list[str], AfterValidator(mask)]:
+        yield "4111"
 
     @tool(batch=2)
     def whole(n: list[int]) -> Annotated[list[str], AfterValidator(mask)]:
         return n
 
-    for function in chunks, items, whole:
+    for function in chunks, whole:
         with pytest.raises(DefinitionError, match="validator"):
             Harness(function)
 
@@ -92,9 +101,7 @@ def test_validator_in_a_model_and_a_serializer_mask(hint, value, sent):
 @pytest.mark.parametrize("hint", ["Unknown", "list[Unknown]"])
 def test_hint_with_an_unknown_name_sends_no_undeclared_field(hint):
     give = returning(hint, [{"password": "x"}])
-    with Harness(give) as tools:
-        assert tools.call("give") == [{"password": "x"}]
-    with Harness(give, declared=True) as tools, pytest.raises(errors.InvalidResultError) as caught:
+    with Harness(give) as tools, pytest.raises(errors.InvalidResultError) as caught:
         tools.call("give")
     assert "define or import that name" in str(caught.value)
 
@@ -109,7 +116,6 @@ def test_private_key_does_not_fill_a_field_that_reads_another(many):
     row = {"name": "Ann", "email": "private"}
     give = returning(list[Profile], [row]) if many else returning(Profile, row)
     with Harness(give, declared=True) as tools:
-        with pytest.raises(errors.InvalidResultError, match="public_email"):
-            tools.call("give")
+        assert "private" not in str(tools.call("give"))
         row["public_email"] = "public"
         assert "private" not in str(tools.call("give"))

@@ -65,7 +65,7 @@ def test_row_gets_the_fields_of_its_tag_or_is_refused(base, discriminator) -> No
     invalid = make(role="guest", name=None, **more)
     for kind, value in (hint, invalid), (page, SimpleNamespace(user=invalid)):
         with pytest.raises(errors.InvalidResultError):
-            sent(kind, value, check_results=False)
+            sent(kind, value)
 
 
 def test_row_may_have_its_tag_under_an_alias() -> None:
@@ -80,7 +80,7 @@ def test_row_may_have_its_tag_under_an_alias() -> None:
 
     row = {"type": "guest", "name": "ann", "key": "secret"}
     assert sent(Admin | Guest, SimpleNamespace(**row)) == {"role": "guest", "name": "ann"}
-    with pytest.raises(errors.InvalidResultError, match="no option"):
+    with pytest.raises(errors.InvalidResultError, match="doesn't fit"):
         sent(Admin | Guest, SimpleNamespace(**row | {"name": None}), check_results=False)
 
 
@@ -104,7 +104,7 @@ def test_iterators_keep_their_items_inside_any_container(check) -> None:
         return inner | {"pair": ("a", make([3])), "root_of": make([4])}
 
     failure = create_model("Failure", error=(str, ...))
-    assert sent(Whole | failure, row(iter), check_results=check) == row(list) | {"pair": ["a", [3]]}
+    assert sent(Whole | failure, row(iter), check_results=check) == row(list)
     groups = RootModel[dict[str, list[int]]]
     assert sent(groups | failure, {"a": iter([1])}, check_results=check) == {"a": [1]}
 
@@ -146,7 +146,5 @@ def test_an_iterator_beside_a_record_filters_too(caplog) -> None:
     assert not caplog.text
 
 
-def test_the_check_takes_a_text_for_a_url_and_no_repeat_for_a_set() -> None:
+def test_the_check_takes_a_text_for_a_url() -> None:
     assert sent(HttpUrl, "http://example.com/", check_results=True) == "http://example.com/"
-    with pytest.raises(errors.InvalidResultError, match="twice"):
-        sent(set[int], [1, 1], check_results=True)

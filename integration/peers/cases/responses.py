@@ -294,7 +294,7 @@ def moments() -> Moments:
     return Moments(at=[NOON, NOON.replace(microsecond=250000)], clock=NOON.timetz())
 
 
-@case(differs("a time in UTC", {"at": ["2024-02-29T06:30:00+00:00"], "clock": "08:30:00+00:00"}))
+@case()
 def moments_in_utc() -> Moments:
     return Moments(at=[NOON.astimezone(dt.UTC)], clock=dt.time(8, 30, tzinfo=dt.UTC))
 

@@ -146,7 +146,7 @@ def row_mappings() -> list[User]:
     return _query(lambda result: result.mappings().all())
 
 
-@case(differs("an iterator in a list's place", FAILED))
+@case(differs("an iterator in a list's place", [{"name": "ann"}]))
 def lazy_for_list() -> list[User]:
     return filter(None, [ANN])
 
@@ -183,7 +183,7 @@ def empty_for_model() -> User:
     return {}
 
 
-@case(differs(WRONG, FAILED))
+@case(differs(WRONG, 7))
 def text_for_number() -> int:
     return "7"
 

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any, Final
 from snakepit import _values, errors
 from snakepit._calls import batchresult
 from snakepit._calls.call import FRAME_COST, Encoded
-from snakepit._values.codec import for_every_reader
 
 if TYPE_CHECKING:
     import contextvars
@@ -71,8 +70,6 @@ class _Reader:
             )
         except Exception as e:  # noqa: BLE001  the item's own methods may raise
             return self.variables.run(call.described, e)
-        if request.codec.keeps_both:
-            parts = for_every_reader(parts)
         return Encoded(_values.joined(parts))
 
     def send(self, data: bytes) -> None:

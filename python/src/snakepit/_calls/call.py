@@ -26,7 +26,6 @@ from snakepit._tools import check
 from snakepit._tools.results.result import DEFAULT_KNOBS, Knobs, Result
 from snakepit._tools.toolloop import call_in_loop
 from snakepit._values import figures
-from snakepit._values.codec import JSON, for_every_reader
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -259,15 +258,6 @@ class Call:
         """The host tools that the run of a cached tool has called."""
         self.sent_figures: list[Any] = []
         """They stay open until the call's end, since a stream may go on drawing into them."""
-        # Whether results depend on more than their value and the codec.
-        self._is_shaped = (
-            request.declared
-            or request.codec.takes_json
-            or request.codec.keeps_both
-            or knobs is not DEFAULT_KNOBS
-            or request.pictures is not None
-        )
-        self._sends_plain = not self._is_shaped and request.codec is not JSON
         self._forks = _Forks.count
         self._host_calls: set[HostCall] = set()
         self._watchers: list[Callable[[], None]] = []
@@ -344,9 +334,8 @@ class Call:
             self._under_way = context
             under_way.add(context)
         payload = request.payload
-        given: Any = request.codec.decode(payload, self.tool.views) if payload else {}
         request.payload = b""  # it may be large, and the call lives until a garbage collection
-        positional, named = signature.bind(given, payload)
+        positional, named = signature.read(request.codec, payload, self.tool.views)
         if self.tool.cache is not None and isinstance(context, WatchedContext):
             arguments = arguments_digest(request, payload, signature, positional, named)
             keys = CacheKeys(request, arguments, strict=self.strict, knobs=self.knobs)
@@ -415,10 +404,9 @@ class Call:
 
     def _encode(self, value: object, result: Result) -> _values.Parts:
         request = self.request
-        fits = type(value) in result.exact_types or (result.takes_any and not figures.may_exist())
-        if fits and not self._is_shaped:
+        if type(value) in result.exact_types and not request.codec.keeps_both:
             return request.codec.encode_parts(value, strict=self.strict)
-        parts = result.encode(
+        return result.encode(
             value,
             request.codec,
             self.knobs,
@@ -427,15 +415,10 @@ class Call:
             pictures=request.pictures,
             sent_figures=None if self.ended else self.sent_figures,
         )
-        return for_every_reader(parts) if request.codec.keeps_both else parts
 
     def _encode_chunk(self, chunk: object, gathered: list[bytes] | None) -> bytes | None:
-        hint, data = self.tool.signature.result.of_chunks, None
-        if type(chunk) in hint.plain_types and self._sends_plain:  # most chunks, in few steps
-            data = _values.encode_plain(chunk)
-        if data is None:
-            parts = chunk.data if type(chunk) is Encoded else self._encode(chunk, hint)
-            data = _values.joined(parts)
+        hint = self.tool.signature.result.of_chunks
+        data = _values.joined(chunk.data if type(chunk) is Encoded else self._encode(chunk, hint))
         if gathered is not None:
             gathered.append(data)
             self._gathered += len(data) + 8
@@ -602,7 +585,7 @@ class Call:
         """
         if self.in_child() or self.ended or self.reason is not None or not self._may_ask():
             return False
-        payload = _values.encode(dict(arguments), strict=True)
+        payload = _values.encode_arguments(arguments)
         with self.mask_interrupt(), contextlib.suppress(errors.Error):
             asked = self.link.ask(tool, payload, time.monotonic() + _TELL_TIMEOUT)
             self._host_calls.add(asked)
@@ -689,7 +672,7 @@ class Call:
         if self.ended:
             raise errors.CallCancelledError("the call has ended, and its context with it")
         self.raise_if_stopped()
-        payload = _values.encode(dict(arguments), strict=True, tables=self.link.tables)
+        payload = _values.encode_arguments(arguments, tables=self.link.tables)
         if self.tool.cache is not None:
             self.host_tools.add(tool)
         asked = self.link.ask(tool, payload, self.deadline)

@@ -191,7 +191,7 @@ class PlainCall(msgspec.Struct, eq=False):
         if not self.path.may_wait(self):
             return self.promoted().ask(tool, arguments)
         with self.token:
-            payload = _values.encode(dict(arguments), strict=True, tables=self.lane.theirs.tables)
+            payload = _values.encode_arguments(arguments, tables=self.lane.theirs.tables)
             with self.path.lock:  # a result that meets this write would need a promotion
                 asked = self.lane.ask(tool, payload, self.asked.deadline(self.arrived), parent=self)
             try:

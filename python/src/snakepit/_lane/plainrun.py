@@ -14,9 +14,6 @@ from snakepit._calls.call import Encoded
 from snakepit._calls.execution import async_result_of, end_child, result_of
 from snakepit._lane.forms import codec_for
 from snakepit._telemetry import tracing
-from snakepit._tools.results.result import DEFAULT_KNOBS
-from snakepit._values import figures
-from snakepit._values.codec import for_every_reader
 
 if TYPE_CHECKING:
     from snakepit._lane.plaincall import PlainCall
@@ -90,27 +87,16 @@ def _encoded(plain: PlainCall, value: Any) -> _values.Parts:
     if type(value) is Encoded:
         return value.data
     result = plain.tool.result
-    if asked.declared or asked.form or dispatcher.knobs is not DEFAULT_KNOBS:
-        codec = codec_for(asked)
-        parts = result.encode(
-            value,
-            codec,
-            dispatcher.knobs,
-            strict=dispatcher.strict,
-            declared=asked.declared,
-            pictures=mcpclient.pictures_for(asked.metadata or {}),
-        )
-        if codec.keeps_both:
-            parts = for_every_reader(parts)
-    elif type(value) in result.exact_types or (result.takes_any and not figures.may_exist()):
-        parts = _values.encode_parts(value, dispatcher.strict, asked.tables)
+    if type(value) in result.exact_types and not asked.form:
+        parts = _values.encode_parts(value, dispatcher.strict, False)
     else:
         parts = result.encode(
             value,
             codec_for(asked),
-            DEFAULT_KNOBS,
+            dispatcher.knobs,
             strict=dispatcher.strict,
-            declared=False,
+            declared=asked.declared,
+            pictures=mcpclient.pictures_for(asked.metadata) if asked.metadata else None,
         )
     # A result is kept after it's sent, when the host may use the arguments' memory again.
     if asked.keep and plain.tool.in_place:

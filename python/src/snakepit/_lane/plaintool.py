@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import enum
-import types
-import typing
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
@@ -19,8 +17,6 @@ if TYPE_CHECKING:
     from snakepit._tools.toolbox import Tool
 
 _asdict: Final = msgspec.structs.asdict
-_SIMPLE: Final = (type(None), bool, int, float, str, bytes, Any)
-_OF_SIMPLE: Final = (list, dict, typing.Union, types.UnionType)
 
 
 class Place(enum.Enum):
@@ -78,11 +74,9 @@ def _reader(tool: Tool) -> Callable[[bytes | memoryview], dict[str, Any]]:
     signature = tool.signature
 
     def in_two_steps(payload: bytes | memoryview) -> dict[str, Any]:
-        given = MSGPACK.decode(payload, tool.views) if payload else {}
-        return signature.bind(given, payload)[1]  # a plain tool has only named arguments
+        return signature.read(MSGPACK, payload, tool.views)[1]  # it has only named arguments
 
-    simple = all(_is_simple(c.native) for c in signature.checkers.values())
-    if signature.extra or signature.in_path or tool.views is not None or not simple:
+    if signature.extra or signature.in_path or tool.views is not None or signature.unchecked:
         return in_two_steps
     decode = msgspec.msgpack.Decoder(signature.struct, ext_hook=decoder.ext_hook).decode
 
@@ -94,10 +88,3 @@ def _reader(tool: Tool) -> Callable[[bytes | memoryview], dict[str, Any]]:
         return in_two_steps(payload)
 
     return in_one_step
-
-
-def _is_simple(hint: object) -> bool:
-    """Tells whether msgspec, decoding by a hint, either fails or gives what the check would."""
-    if typing.get_origin(hint) in _OF_SIMPLE:
-        return all(map(_is_simple, typing.get_args(hint)))
-    return hint in _SIMPLE

@@ -22,7 +22,7 @@ from snakepit._lane.limits import LaneError, limits_of, report_lane_error
 from snakepit._process.rpc import RpcLink, abort, forward, request_of
 from snakepit._sessions import readtargets
 from snakepit._tools import takenover
-from snakepit._tools.results.result import knobs_of
+from snakepit._tools.results.result import Knobs
 from snakepit._tools.wiretypes import types_of
 from snakepit._values import shared
 from snakepit._version import __version__
@@ -104,7 +104,7 @@ class WorkerService:
         settings = request.settings
         caller.attachment.host_tells_callers = settings.tells_callers
         dispatcher.strict = settings.strict_results
-        dispatcher.knobs = knobs_of(
+        dispatcher.knobs = Knobs(
             aliases=settings.result_aliases,
             check=settings.check_results,
             whole=settings.whole_results,

@@ -119,7 +119,7 @@ def _required(kind: type) -> list[str]:
 
 def _chosen(value: object, checker: Checker | None, name: str) -> object:
     """Gives the first reading of a text that fits the hint; else the text itself."""
-    if checker is None or checker.native is Any or not isinstance(value, str):
+    if checker is None or checker.simple is Any or not isinstance(value, str):
         return value
     for reading in _readings(value):
         try:

@@ -3,120 +3,121 @@
 from __future__ import annotations
 
 import difflib
-from typing import TYPE_CHECKING, Any
+import functools
+import itertools
+import operator
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from snakepit import _values, errors
+from snakepit import errors
 from snakepit._tools import faults
-from snakepit._tools.hints import (
-    NOT_NATIVE,
-    ClassDefaults,
-    Impossible,
-    Misfit,
-    Node,
-    as_it_is,
-    finetimes,
-    msgspec_knows,
-    outline,
-    reaches_user_code,
-    readings,
-)
-from snakepit._tools.hints.unknownkeys import known_keys_test
+from snakepit._tools.hints import NOTHING, Impossible, Misfit, Node, engine, sending
+from snakepit._tools.hints.arguments import ArgumentCompiler
+from snakepit._tools.hints.constraints import Constrained
+from snakepit._tools.hints.containers import Map, Sequence
+from snakepit._tools.hints.misfits import misfits_of
+from snakepit._tools.hints.node import Leaf
+from snakepit._tools.hints.scalars import Anything, Scalar
+from snakepit._tools.hints.unions import OneOf
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Callable, Iterable, Iterator
 
-    from snakepit._values import Quoted
+_SIMPLE: Final = (type(None), bool, int, float, str, bytes)
 
 
 class Checker:
     """Checks values against one hint, and makes of them what the hint asks for."""
 
-    __slots__ = (
-        "_defaults",
-        "_has_known_keys",
-        "_hint",
-        "_outline",
-        "has_times",
-        "native",
-        "node",
-        "user_code",
-    )
-
     def __init__(self, node: Node) -> None:
-        """Finds out whether msgspec can do the whole check by itself.
-
-        Args:
-            node: the hint, as a Reader has read it.
-        """
+        """Takes the hint, as a Reader has read it. It's compiled when the first value comes."""
         self.node = node
-        native = node.native()
-        self._hint = native if native is NOT_NATIVE or msgspec_knows(native) else NOT_NATIVE
-        self._defaults = ClassDefaults(node)
-        self._outline = Any if self._hint is NOT_NATIVE else outline(node)
-        if self._outline is NOT_NATIVE or not msgspec_knows(self._outline):
-            self._hint = NOT_NATIVE
-        self._has_known_keys = known_keys_test(node)
-        needs_more = self._defaults.is_needed or self._outline is not Any
-        self.native = NOT_NATIVE if needs_more else self._hint
-        """The hint for msgspec; NOT_NATIVE where that alone wouldn't give the right value."""
-        self.has_times = finetimes.has_times(node)
-        self.user_code = reaches_user_code(node)
-        """A check may run code of the tool's author, so a value mustn't be checked twice."""
+        self.simple = _simple_hint(node)
+        """The hint for msgspec, if it has only msgpack's own types; else NOTHING."""
+        self._of_parts: dict[int, Checker] = {}
 
-    def check(self, value: object, path: str) -> Any:
-        """Gives what the tool gets for a value.
+    def check(self, value: object, path: str, payload: bytes | memoryview = b"") -> Any:
+        """Gives what the tool gets for a value, which was decoded from payload.
 
         Raises:
             InvalidArgumentsError: the value doesn't fit; the error has the path.
         """
-        return self._completed(self._converted(value, path))
-
-    def _completed(self, made: Any) -> Any:
-        if self._defaults.is_needed:
-            self._defaults.complete(made)
+        made, misfits = self._tried(value, sending.Sending(payload))
+        if misfits is not None:
+            raise faults.refusal(misfits, path)
         return made
 
-    def _converted(self, value: object, path: str) -> Any:
-        if self._hint is not NOT_NATIVE:
-            try:
-                if self._outline is not Any and not self._has_known_keys(value):
-                    msgspec.convert(value, self._outline, dec_hook=as_it_is)
-                return msgspec.convert(value, self._hint, dec_hook=as_it_is)
-            except (msgspec.ValidationError, UnicodeEncodeError):
-                pass  # it may still be a form that only the nodes know, and their error says more
+    def _tried(self, value: object, sent: sending.Sending) -> tuple[Any, Iterator[Misfit] | None]:
+        before = sending.current.set(sent)
         try:
-            return self.node.convert(value, {})
-        except UnicodeEncodeError:  # msgspec encodes a text before it finds that it wants none
-            text = f"Unexpected text that isn't UTF-8 at {path}"
-            raise errors.InvalidArgumentsError(text, path=path) from None
+            return self._validate(value), None
         except Misfit as e:
-            raise faults.refusal(e, path) from None
+            return None, iter([e])
         except RecursionError:
-            text = f"the value is nested too deep at {path}"
-            raise errors.InvalidArgumentsError(text, path=path) from None
+            return None, iter([Misfit("the value is nested too deep")])
+        except ValueError as e:
+            if not isinstance(e, engine.library().ValidationError):
+                raise
+            return None, self._with_later_items(misfits_of(e, self.node, value), sent)
+        finally:
+            sending.current.reset(before)
 
-    def check_quoted(self, value: object, path: str, quoted: Quoted | None) -> Any:
-        """Does what check does, for a value in which some texts may stand for numbers."""
-        if quoted is None:
-            return self.check(value, path)
-        failure: Exception | None = None
-        try:
-            for reading in readings(self.node, value, quoted):
-                try:
-                    return self._completed(self.node.convert(reading, {}))
-                except Misfit as e:
-                    failure = faults.refusal(e, path)
-                    if not e.of_type:  # the text was understood, and the number may mean another
-                        break
-                except (TypeError, AttributeError) as e:  # a validator has met the other type
-                    failure = failure or e
-        except (RecursionError, UnicodeEncodeError):
-            failure = None
-        if failure is None:
-            return self.check(value, path)  # says what is wrong
-        raise failure
+    @functools.cached_property
+    def _validate(self) -> Callable[[Any], Any]:
+        if isinstance(self.node, Leaf):
+            return functools.partial(sending.convert, self.node)
+        validator = engine.validator_of(ArgumentCompiler().whole(self.node))
+        return validator.validate_python  # type: ignore[no-any-return]
+
+    def _with_later_items(self, found: list[Misfit], sent: sending.Sending) -> Iterator[Misfit]:
+        """Goes on in each list and map, where the core has stopped at the first wrong item."""
+        for misfit, following in itertools.zip_longest(found, found[1:]):
+            yield misfit
+            still_open = [id(step[1]) for step in following.steps] if following else []
+            for depth, (holder, container, key) in reversed(list(enumerate(misfit.steps))):
+                if isinstance(holder, Sequence | Map) and id(container) not in still_open:
+                    for later in self._after(holder, container, key, sent):
+                        yield later.inside(misfit.steps[:depth])
+
+    def _after(
+        self, holder: Sequence | Map, container: Any, wrong: Any, sent: sending.Sending
+    ) -> Iterator[Misfit]:
+        part = holder.value if isinstance(holder, Map) else holder.item
+        checker = self._of_parts.setdefault(id(part), Checker(part))
+        entries = container.items() if isinstance(holder, Map) else enumerate(container)
+        later = itertools.dropwhile(lambda entry: entry[0] != wrong, entries)
+        for key, item in itertools.islice(later, 1, None):
+            _, misfits = checker._tried(item, sent)  # noqa: SLF001  of this class
+            yield from (misfit.inside([(holder, container, key)]) for misfit in misfits or ())
+
+
+def _simple_hint(node: Node) -> Any:
+    """Gives a hint by which msgspec either decodes what the check would give, or refuses."""
+    if isinstance(node, Anything):
+        return Any
+    if isinstance(node, Scalar):
+        return node.hint if node.hint in _SIMPLE else NOTHING
+    if not isinstance(node, Constrained | Sequence | Map | OneOf):
+        return NOTHING
+    parts = [_simple_hint(part) for part in node.parts()]
+    if any(part is NOTHING for part in parts):
+        return NOTHING
+    if isinstance(node, Constrained):
+        return NOTHING if node.rules else parts[0]
+    if isinstance(node, OneOf):
+        return _union_for_msgspec(parts)
+    return node.make[tuple(parts)] if node.make in (list, dict) else NOTHING
+
+
+def _union_for_msgspec(options: list[Any]) -> Any:
+    """Gives NOTHING for a union that msgspec refuses, such as one of two kinds of lists."""
+    union = functools.reduce(operator.or_, options)
+    try:
+        msgspec.msgpack.Decoder(union)
+    except TypeError:
+        return NOTHING
+    return union
 
 
 def why_unfillable(checker: Checker) -> str:
@@ -131,17 +132,10 @@ def check(value: object, hint: Checker, path: str, payload: bytes) -> Any:
     """Checks one value, which was decoded from payload, against a hint.
 
     Raises:
-        InvalidArgumentsError: the value doesn't fit; the error has the path.
+        InvalidArgumentsError: the value doesn't fit; the error lists the faults.
     """
-    if hint.has_times and finetimes.may_be_in(payload):
-        value = finetimes.cut(hint.node, value)
-    if not hint.user_code:  # nearly all values fit as they are, and need no search
-        try:
-            return hint.check(value, path)
-        except errors.InvalidArgumentsError:
-            pass
     try:
-        return hint.check_quoted(value, path, _values.find_quoted(payload))
+        return hint.check(value, path, payload)
     except errors.InvalidArgumentsError as e:
         faults.complete(e)
         raise

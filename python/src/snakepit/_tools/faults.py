@@ -7,6 +7,7 @@ goes on. So a good call pays nothing, and no validator of the tool's author runs
 from __future__ import annotations
 
 import functools
+import itertools
 from typing import TYPE_CHECKING, Final
 
 from snakepit import errors
@@ -22,11 +23,12 @@ _OWN: Final = "_own_faults"
 _LATER: Final = "_later_refusals"
 
 
-def refusal(misfit: Misfit, path: str) -> errors.InvalidArgumentsError:
-    """Makes the error for a misfit in the value at a path."""
+def refusal(misfits: Iterator[Misfit], path: str) -> errors.InvalidArgumentsError:
+    """Makes the error for the misfits in the value at a path. It reads only the first one."""
+    misfit = next(misfits)
     place = path + misfit.path
     error = errors.InvalidArgumentsError(f"{misfit.text()} at {place}{misfit.advice}", path=place)
-    vars(error)[_OWN] = functools.partial(_of_misfit, misfit, path)
+    vars(error)[_OWN] = functools.partial(_of_misfits, itertools.chain([misfit], misfits), path)
     return error
 
 
@@ -63,6 +65,5 @@ def _all_of(error: errors.Error, *, with_hint: bool) -> Iterator[errors.Fault]:
             yield from _all_of(other, with_hint=True)
 
 
-def _of_misfit(first: Misfit, path: str) -> Iterator[errors.Fault]:
-    for misfit in first.with_others():
-        yield errors.Fault(path + misfit.path, misfit.text(counted=False))
+def _of_misfits(misfits: Iterable[Misfit], path: str) -> Iterator[errors.Fault]:
+    return (errors.Fault(path + misfit.path, misfit.text()) for misfit in misfits)

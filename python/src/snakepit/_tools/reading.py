@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import collections.abc
 import re
-import sys
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
@@ -15,7 +14,7 @@ from snakepit._api.tool import DefinitionError
 from snakepit._tools.check import Checker, why_unfillable
 from snakepit._tools.hints import (
     MISSING,
-    NOT_NATIVE,
+    NOTHING,
     Declaration,
     Definitions,
     Reader,
@@ -25,16 +24,19 @@ from snakepit._tools.hints import (
     declared,
     describe,
     descriptions,
+    engine,
+    reaches_user_code,
     unaliased,
 )
 from snakepit._tools.hints.models import shared_defaults
+from snakepit._tools.results import unfiltered
 from snakepit._tools.results.result import Result
 from snakepit._tools.shape import Shape, UnsafeToolError, shape_of
 from snakepit._tools.signature import LEFT_OUT, Signature, Unfillable
 
 if TYPE_CHECKING:
     import inspect
-    from collections.abc import Callable, Iterator, Mapping
+    from collections.abc import Callable, Mapping
 
 _STREAMS: Final[tuple[object, ...]] = (
     collections.abc.Iterator,
@@ -74,6 +76,8 @@ def read(name: str, function: Callable[..., Any], owner: type | None = None) -> 
 
 def signature_of(name: str, shape: Shape) -> Signature:
     """Does what read does, for a Shape."""
+    if why := engine.why_too_old():
+        raise UnsafeToolError(why)
     return _Reader(name, shape).read()
 
 
@@ -102,7 +106,7 @@ class _Reader:
         keys, synonyms = self._keys()
         unfillable = self._unfillable()
         checkers = [*self._checkers.values(), self._extra]
-        unchecked = [n for n, c in self._checkers.items() if c.native is NOT_NATIVE]
+        unchecked = [n for n, c in self._checkers.items() if c.simple is NOTHING]
         return Signature(
             struct=self._struct(keys),
             checkers={keys[n]: c for n, c in self._checkers.items()},
@@ -126,18 +130,8 @@ class _Reader:
             name=self._tool,
             unfillable=unfillable,
             ignored=tuple(self._ignored),
-            misread=tuple(self._misread()),
-            has_times=any(c is not None and c.has_times for c in checkers),
-            user_code=any(c is not None and c.user_code for c in checkers),
+            user_code=any(c is not None and reaches_user_code(c.node) for c in checkers),
         )
-
-    def _misread(self) -> Iterator[str]:
-        for name, found in self._declared.items():
-            if found.default is ... and "ellipsis" not in repr(found.hint):
-                yield (
-                    f"{name!r} isn't required, and is Ellipsis if a caller leaves it out; remove "
-                    "`= ...`, or add types.EllipsisType to its hint if you mean that"
-                )
 
     def _take(self, p: inspect.Parameter) -> None:
         hint = self._hints.get(p.name, Any)
@@ -170,7 +164,9 @@ class _Reader:
     def _add(self, p: inspect.Parameter, hint: Any) -> None:
         if p.kind is p.POSITIONAL_ONLY:
             self._positional.append(p.name)
-        found = declared(hint, MISSING if p.default is p.empty else p.default)
+        # As in FastAPI, `= ...` means required, unless the hint has that value's type.
+        is_required = p.default is p.empty or (p.default is ... and "ellipsis" not in repr(hint))
+        found = declared(hint, MISSING if is_required else p.default)
         for why in found.ignored:
             self._ignore(p.name, why)
         self._refuse_unchecked(p.name, found.unchecked)
@@ -265,7 +261,7 @@ class _Reader:
     def _struct(self, keys: dict[str, str]) -> type[msgspec.Struct]:
         fields = []
         for name, checker in self._checkers.items():
-            hint = Any if checker.native is NOT_NATIVE else checker.native
+            hint = Any if checker.simple is NOTHING else checker.simple
             fields.append((name, hint, *self._field_default(name)))
         name = re.sub(r"\W", "_", self._tool)
         return msgspec.defstruct(
@@ -309,15 +305,13 @@ class _Reader:
         """Sees to it that no part of the return hint that may hide data is passed over."""
         for why in (why for name, why in self._shape.unresolved if name == "return"):
             result.note_unresolved(why)
-        whole = result
-        if self._shape.yields and "pydantic" in sys.modules:  # result is only of the chunks
-            whole = Result(self._tool, self._hints.get("return", Any), self._shape.names)
-        name = result.idle_validator or whole.idle_validator
-        if name:
+        why = result.idle_validator
+        if self._shape.yields and (name := unfiltered.validator_in(self._hints.get("return"))):
+            why = f"{name}, since no caller gets the chunks as one value"
+        if why:
             msg = (
-                f"tool {self._tool!r}: the validator {name} in its return hint wouldn't run on a "
-                "result; call it in the tool and write the bare type, make it a PlainSerializer, "
-                "or move it into a pydantic model"
+                f"tool {self._tool!r}: its return hint has a validator that can't run: {why}; "
+                "call it in the tool, and write the bare type"
             )
             raise UnsafeToolError(msg)
 

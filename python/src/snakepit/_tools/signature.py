@@ -4,25 +4,29 @@ from __future__ import annotations
 
 import itertools
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from snakepit import _values, errors
+from snakepit import errors
 from snakepit._tools import faults, uritemplate
 from snakepit._tools.check import Checker, suggest
-from snakepit._tools.hints import as_it_is, finetimes
+from snakepit._values.collector import uncollected
+from snakepit._values.quoted import quoted_in
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping
+    from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 
     from snakepit._tools.results.result import Result
+    from snakepit._values.codec import Codec
 
 LEFT_OUT: Final = object()
 """Stands for an argument that the function isn't given, so that its wrappers see it missing."""
 
 _asdict: Final = msgspec.structs.asdict
 _convert: Final = msgspec.convert
+_MANY_OBJECTS: Final = 4096
+"""A shorter payload doesn't have enough objects to start a garbage collection."""
 # `snakepit doctor` looks for this at the start of the $comment of an input schema.
 _UNCALLABLE: Final = "can't be called: "
 
@@ -38,9 +42,6 @@ class Unfillable(msgspec.Struct, frozen=True):
         return f"{_UNCALLABLE}its parameter {self.parameter!r} has no default, and {self.why}"
 
 
-_QuotedArguments: TypeAlias = "dict[Any, _values.Quoted] | None"
-
-
 @dataclass(frozen=True, slots=True)
 class Signature:
     """A tool's arguments and result.
@@ -49,7 +50,7 @@ class Signature:
     """
 
     struct: type[msgspec.Struct]
-    """Checks the arguments, as far as msgspec can."""
+    """Checks the names of the arguments, and those values whose hints are simple."""
     checkers: dict[str, Checker]
     """Check each argument completely, by key."""
     unchecked: tuple[tuple[str, str], ...]
@@ -86,11 +87,8 @@ class Signature:
     """Why the tool can't be called; None if it can."""
     ignored: tuple[str, ...]
     """A sentence for each part of a hint that can't be checked."""
-    misread: tuple[str, ...]
-    """A sentence for each parameter that gets another value than its author will expect."""
     user_code: bool
-    """The check may run code of the tool's author, so arguments mustn't be checked twice."""
-    has_times: bool = False
+    """The check may run code of the tool's author."""
     numbers: frozenset[str] = frozenset()
     """The arguments of ``**kwargs`` that get a quoted number as the number, whatever the hint."""
     made_inside: tuple[str, ...] = ()
@@ -109,8 +107,7 @@ class Signature:
 
         Args:
             given: the arguments.
-            payload: what they were decoded from. It's searched for quoted numbers: before the check
-                if that runs user code, else only if the arguments don't fit.
+            payload: what they were decoded from, which says which texts are quoted numbers.
 
         Raises:
             InvalidArgumentsError: they don't fit; the error lists the faults.
@@ -120,23 +117,12 @@ class Signature:
         if self.in_path and isinstance(given, dict):
             for key in self.in_path:
                 uritemplate.refuse_escape(key, given.get(key))
-        if self.has_times and isinstance(given, dict) and finetimes.may_be_in(payload):
-            given = {key: self._with_cut_times(key, value) for key, value in given.items()}
-        searches_first = self.user_code or (self.numbers and self._has_text_for_a_number(given))
-        quoted = self._quoted(payload) if searches_first else None
-        extra = self.extra
         try:
-            if extra is not None:
-                named = self._check_extra(given, extra, quoted)
-            else:
-                named = self._check_each(given, quoted) if quoted else self._check(given)
+            named = self._check_all(given, payload)
         except errors.InvalidArgumentsError as e:
             self._refuse_if_unfillable()
-            quoted = None if searches_first else self._quoted(payload)
-            if not quoted:
-                faults.complete(e)
-                raise
-            named = self._check_again(given, quoted)
+            faults.complete(e)
+            raise
         # Only now is base64 decoded. A text or path may be the author's own.
         for key in self.in_path:
             value = named.get(self.renamed.get(key, key))
@@ -146,16 +132,17 @@ class Signature:
             return [], named
         return [named.pop(name) for name in self.positional], named
 
+    def read(
+        self, codec: Codec, payload: bytes | memoryview, views: Container[str] | None
+    ) -> tuple[list[Any], dict[str, Any]]:
+        """Decodes arguments, and binds them. views is as for the codec."""
+        if len(payload) < _MANY_OBJECTS:
+            return self.bind(codec.decode(payload, views) if payload else {}, payload)
+        return uncollected(lambda: self.bind(codec.decode(payload, views), payload))
+
     def checker_of(self, name: str) -> Checker | None:
         """Gives the checker for an argument under any of its names."""
         return self.checkers.get(self.synonyms.get(name, name), self.extra)
-
-    def _check_again(self, given: object, quoted: _QuotedArguments) -> dict[str, Any]:
-        try:
-            return self._check_extra(given, self.extra, quoted)
-        except errors.InvalidArgumentsError as e:
-            faults.complete(e)
-            raise
 
     def _by_keys(self, given: object) -> object:
         if not isinstance(given, dict):
@@ -169,41 +156,27 @@ class Signature:
             found[key] = value
         return found
 
-    def _with_cut_times(self, key: str, value: Any) -> Any:
-        checker = self.checker_of(key)
-        return finetimes.cut(checker.node, value) if checker and checker.has_times else value
-
-    def _quoted(self, payload: bytes | memoryview) -> _QuotedArguments:
-        quoted = _values.find_quoted(payload)
-        if not isinstance(quoted, dict):
-            return None
-        return {self.synonyms.get(name, name): inner for name, inner in quoted.items()}
-
-    def _has_text_for_a_number(self, given: object) -> bool:
-        return isinstance(given, dict) and any(type(given.get(n)) is str for n in self.numbers)
-
     def _refuse_if_unfillable(self) -> None:
         if self.unfillable is not None:
             text, path = f"{self.name} {self.unfillable.text()}", f"$.{self.unfillable.parameter}"
             raise errors.InvalidArgumentsError(text, path=path) from None
 
-    def _check(self, given: Any) -> dict[str, Any]:
+    def _check(self, given: Any, payload: bytes | memoryview) -> dict[str, Any]:
         try:
-            named = _asdict(_convert(given, self.struct, dec_hook=as_it_is))
+            named = _asdict(_convert(given, self.struct))
         except (msgspec.ValidationError, UnicodeEncodeError):
-            return self._check_each(given)
-        if self.unchecked:
-            left = iter(self.unchecked)
-            try:
-                for key, name in left:
-                    if key in given:
-                        named[name] = self.checkers[key].check(given[key], f"$.{key}")
-            except errors.InvalidArgumentsError as e:
-                faults.go_on(e, self._wrong_values(_given_of(given, left), None))
-                raise
+            return self._check_each(given, payload)
+        left = iter(self.unchecked)
+        try:
+            for key, name in left:
+                if key in given:
+                    named[name] = self.checkers[key].check(given[key], f"$.{key}", payload)
+        except errors.InvalidArgumentsError as e:
+            faults.go_on(e, self._wrong_values(_given_of(given, left), payload))
+            raise
         return named
 
-    def _check_each(self, given: object, quoted: _QuotedArguments = None) -> dict[str, Any]:
+    def _check_each(self, given: object, payload: bytes | memoryview) -> dict[str, Any]:
         """Checks arguments that msgspec refuses: they may have a form of JSON, or be quoted."""
         if not isinstance(given, dict):
             text = f"Expected `object`, got `{errors.qualified_name(type(given))}` at $"
@@ -211,17 +184,16 @@ class Signature:
         wrong_names = self._wrong_names(given)
         for first in wrong_names:
             faults.go_on(first, wrong_names)
-            faults.go_on(first, self._wrong_values(given.items(), quoted))
+            faults.go_on(first, self._wrong_values(given.items(), payload))
             raise first
         made: dict[str, Any] = {}
         left = iter(given.items())
         try:
             for key, value in left:
-                inner = (quoted or {}).get(key)
-                checked = self.checkers[key].check_quoted(value, f"$.{key}", inner)
+                checked = self.checkers[key].check(value, f"$.{key}", payload)
                 made[self.renamed.get(key) or key] = checked
         except errors.InvalidArgumentsError as e:
-            faults.go_on(e, self._wrong_values(left, quoted))
+            faults.go_on(e, self._wrong_values(left, payload))
             raise
         return self._with_defaults(made)
 
@@ -235,14 +207,14 @@ class Signature:
                 yield errors.InvalidArgumentsError(text, path=f"$.{name}")
 
     def _wrong_values(
-        self, arguments: Iterable[tuple[Any, Any]], quoted: _QuotedArguments
+        self, arguments: Iterable[tuple[Any, Any]], payload: bytes | memoryview
     ) -> Iterator[errors.Error]:
         for key, value in arguments:
             try:
                 if key in self.checkers:
-                    self.checkers[key].check_quoted(value, f"$.{key}", (quoted or {}).get(key))
+                    self.checkers[key].check(value, f"$.{key}", payload)
                 elif self.extra is not None:
-                    self._check_one_extra(self.extra, key, value, quoted)
+                    self._check_one_extra(self.extra, key, value, payload)
             except errors.InvalidArgumentsError as e:
                 yield e
 
@@ -261,11 +233,10 @@ class Signature:
         text = f"unexpected argument {name[:64]!r} at {path}"
         return errors.InvalidArgumentsError(text, path=path, hint=suggest(name, self.checkers))
 
-    def _check_extra(
-        self, given: object, extra: Checker | None, quoted: _QuotedArguments
-    ) -> dict[str, Any]:
+    def _check_all(self, given: object, payload: bytes | memoryview) -> dict[str, Any]:
+        extra = self.extra
         if extra is None or not isinstance(given, dict):
-            return self._check_each(given, quoted)
+            return self._check(given, payload)
         known: dict[str, Any] = {}
         more: dict[str, Any] = {}
         for name, value in given.items():
@@ -275,24 +246,23 @@ class Signature:
                 more[name] = value
         left = iter(more.items())
         try:
-            named = self._check_each(known, quoted) if quoted else self._check(known)
+            named = self._check(known, payload)
             for name, value in left:
-                named[name] = self._check_one_extra(extra, name, value, quoted)
+                named[name] = self._check_one_extra(extra, name, value, payload)
         except errors.InvalidArgumentsError as e:
-            faults.go_on(e, self._wrong_values(left, quoted))
+            faults.go_on(e, self._wrong_values(left, payload))
             raise
         return named
 
     def _check_one_extra(
-        self, extra: Checker, name: object, value: Any, quoted: _QuotedArguments
+        self, extra: Checker, name: object, value: Any, payload: bytes | memoryview
     ) -> Any:
         # The stream of an Input parameter would replace an argument of its name.
         if type(name) is not str or (self.input and name == self.input):
             raise self._unexpected(name)
-        inner = (quoted or {}).get(name)
-        if name in self.numbers and isinstance(inner, int | float):
-            return inner
-        return extra.check_quoted(value, f"$.{name[:64]}", inner)
+        if name in self.numbers and type(value) is str:
+            return quoted_in(payload).get(value, value)
+        return extra.check(value, f"$.{name[:64]}", payload)
 
 
 def _given_of(given: dict[str, Any], keys: Iterable[tuple[str, str]]) -> list[tuple[str, Any]]:

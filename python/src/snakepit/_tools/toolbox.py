@@ -208,7 +208,7 @@ def _warn_of_hints(signature: Signature) -> None:
     if signature.unfillable is not None:
         _logger.error("tool %r %s", signature.name, signature.unfillable.text())
     # The default log level hides warnings, and a check that is off must be seen.
-    for sentence in (*signature.misread, *signature.ignored):
+    for sentence in signature.ignored:
         _logger.error("tool %r: %s", signature.name, sentence)
 
 

@@ -10,41 +10,33 @@ import struct
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
+import ormsgpack
 
-from snakepit._values.build import ArgumentBuilder, Builder, DumpModel, is_plain
-from snakepit._values.codes import DecodeError, Marker, encoder
+from snakepit._values.codes import DecodeError, Marker
 from snakepit._values.convert import LARGE, buffer_parts
 from snakepit._values.exact import SCALARS
 from snakepit._values.inplace import decode_views
-from snakepit._values.quoted import Quoted, find_quoted
 from snakepit._values.read import decoder
+from snakepit._values.write import DumpModel, Writer, with_its_type
 
 if TYPE_CHECKING:
-    from collections.abc import Container
+    from collections.abc import Container, Mapping
 
 __all__ = [
     "DecodeError",
     "DumpModel",
     "Marker",
     "Parts",
-    "Quoted",
     "decode",
     "encode",
+    "encode_arguments",
     "encode_parts",
-    "encode_plain",
-    "find_quoted",
     "joined",
 ]
 
 
 def encode(
-    value: object,
-    *,
-    strict: bool = False,
-    reprs: bool = False,
-    tables: bool = False,
-    dump_model: DumpModel = None,
-    arguments: bool = False,
+    value: object, *, strict: bool = False, reprs: bool = False, tables: bool = False
 ) -> bytes:
     """Encode a value.
 
@@ -54,28 +46,16 @@ def encode(
         reprs: Give markers a repr, cut and redacted.
         tables: Write data frames as tables. Without it they become maps, for readers that don't
             know tables.
-        dump_model: Serializes pydantic's models and dataclasses, in place of the usual way.
-        arguments: A client sends the value, so sets are sorted and photos turned upright.
 
     Raises:
         InvalidResultError: Only with ``strict``; the error has the path.
     """
-    try:
-        if type(value) in SCALARS or is_plain(value, 0):
-            return encoder.encode(value)
-    except (OverflowError, UnicodeEncodeError, RuntimeError):
-        pass  # a big int, a lone surrogate, or a dict that another thread changed
-    kind = ArgumentBuilder if arguments else Builder
-    builder = kind(strict=strict, reprs=reprs, tables=tables, dump_model=dump_model)
-    return encoder.encode(builder.build(value))
+    return Writer(strict, tables, reprs=reprs).encode(value)
 
 
-def encode_plain(value: object) -> bytes | None:
-    """Encode a value of which is_plain is known to be true; None if it needs encode after all."""
-    try:
-        return encoder.encode(value)
-    except (OverflowError, UnicodeEncodeError, RuntimeError, TypeError):
-        return None
+def encode_arguments(arguments: Mapping[str, object], *, tables: bool = False) -> bytes:
+    """Encode a map strictly, in which each value counts as a whole one, and so keeps its type."""
+    return Writer(True, tables).encode({k: with_its_type(v) for k, v in arguments.items()})
 
 
 Parts = bytes | tuple[bytes, bytes | memoryview]
@@ -85,16 +65,29 @@ Parts = bytes | tuple[bytes, bytes | memoryview]
 _BUFFERS: Final = (bytes, memoryview)
 
 
-def encode_parts(value: Any, strict: bool, tables: bool, dump_model: DumpModel = None) -> Parts:
-    """Encode as encode does, but without a copy of large bytes or a large array."""
+def encode_parts(
+    value: Any,
+    strict: bool,
+    tables: bool,
+    dump_model: DumpModel = None,
+    *,
+    plain_keys: bool = False,
+) -> Parts:
+    """Encode as encode does, but without a copy of large bytes or a large array.
+
+    dump_model serializes pydantic's objects, and plain_keys is as for Writer.encode.
+    """
     kind = type(value)
-    if kind is bytes and len(value) < LARGE:
-        return encoder.encode(value)
-    if kind in _BUFFERS or kind.__name__ == "ndarray":
+    if kind in SCALARS and (kind is not bytes or len(value) < LARGE):
+        try:
+            return ormsgpack.packb(value)
+        except ormsgpack.MsgpackEncodeError:  # a big int, or a lone surrogate
+            pass
+    elif kind in _BUFFERS or kind.__name__ == "ndarray":
         parts = buffer_parts(value)
         if parts is not None:
             return parts
-    return encode(value, strict=strict, tables=tables, dump_model=dump_model)
+    return Writer(strict, tables, dump_model).encode(value, plain_keys=plain_keys)
 
 
 def joined(parts: Parts) -> bytes:

@@ -12,6 +12,7 @@ from typing_extensions import override
 
 from snakepit import _values, errors
 from snakepit._values import codes
+from snakepit._values.convert import LARGE
 
 if TYPE_CHECKING:
     from collections.abc import Container, Sequence
@@ -47,7 +48,12 @@ class Codec(Protocol):
         ...
 
     def encode_parts(
-        self, value: object, *, strict: bool, dump_model: _values.DumpModel = None
+        self,
+        value: object,
+        *,
+        strict: bool,
+        dump_model: _values.DumpModel = None,
+        plain_keys: bool = False,
     ) -> _values.Parts:
         """Encodes as encode does, without a copy of a large buffer where it can."""
         ...
@@ -74,9 +80,14 @@ class _Msgpack:
         return _values.encode(value, strict=strict, tables=self._tables)
 
     def encode_parts(
-        self, value: object, *, strict: bool, dump_model: _values.DumpModel = None
+        self,
+        value: object,
+        *,
+        strict: bool,
+        dump_model: _values.DumpModel = None,
+        plain_keys: bool = False,
     ) -> _values.Parts:
-        return _values.encode_parts(value, strict, self._tables, dump_model)
+        return _values.encode_parts(value, strict, self._tables, dump_model, plain_keys=plain_keys)
 
     def join(self, chunks: Sequence[bytes]) -> bytes:
         count = len(chunks)
@@ -101,17 +112,23 @@ class _Kept(_Msgpack):
         return both_forms(own, super().join([declared for _, declared in forms]))
 
 
+def as_json_text(text: bytes) -> _values.Parts:
+    """Wraps a result that is JSON already, for a codec with takes_json."""
+    head = struct.pack(">BIB", _EXT32, len(text), codes.JSON_TEXT)
+    return (head, text) if len(text) >= LARGE else head + text
+
+
 def both_forms(own: bytes, declared: bytes) -> bytes:
     """Joins a value's own encoding and the one in which its serializers for JSON have run."""
     return b"".join((_forms_head(2, len(own) + len(declared)), own, declared))
 
 
 def for_every_reader(parts: _values.Parts) -> _values.Parts:
-    """Marks what Result.encode has given for KEPT. The host keeps an unmarked value from tokens."""
+    """Marks a value whose two forms are the same. The host keeps an unmarked value from tokens."""
     if not isinstance(parts, bytes):
         head, memory = parts
         return _forms_head(1, len(head) + memoryview(memory).nbytes) + head, memory
-    return parts if _count_of_forms(parts) else _forms_head(1, len(parts)) + parts
+    return _forms_head(1, len(parts)) + parts
 
 
 def forms_of(payload: bytes) -> tuple[bytes, bytes]:
@@ -151,10 +168,16 @@ class _Json:
         return self.encode_parts(value, strict=strict)
 
     def encode_parts(
-        self, value: object, *, strict: bool, dump_model: _values.DumpModel = None
+        self,
+        value: object,
+        *,
+        strict: bool,
+        dump_model: _values.DumpModel = None,
+        plain_keys: bool = False,
     ) -> bytes:
         # The round trip through msgpack gives the same values that a msgpack caller gets.
-        travelled = _values.decode(_values.encode(value, strict=strict, dump_model=dump_model))
+        parts = _values.encode_parts(value, strict, False, dump_model, plain_keys=plain_keys)
+        travelled = _values.decode(_values.joined(parts))
         return msgspec.json.encode(_readable(travelled))
 
     def join(self, chunks: Sequence[bytes]) -> bytes:

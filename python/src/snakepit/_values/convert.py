@@ -1,6 +1,6 @@
 """Conversions to something simpler, in the order of proto/VALUES.md.
 
-Each gives _NO when it doesn't apply, else an Ext or a simpler value to build.
+Each gives _NO when it doesn't apply, else an Ext or a simpler value to encode.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ import uuid
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
-from msgspec.msgpack import Ext
+from ormsgpack import Ext
 
 from snakepit._values import codes, expired, media, pictures
 from snakepit._values.codes import DTYPE_KINDS, KIND_OF_FORMAT, MAX_LISTED, encoder
 from snakepit._values.contents import Unfaithful, entries_of, is_sparse, items_of
 from snakepit._values.exact import NO_ENCODING, Unencodable, datetime_ext, time_ext
-from snakepit._values.libraries import imported
+from snakepit._values.libraries import MAX_CLASSES, imported, is_from
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -235,7 +235,7 @@ def _from_dataclass(value: Any) -> Any:
     return {name: getattr(value, name) for name in _field_names(kind)}
 
 
-@functools.lru_cache(maxsize=1024)  # an adapter may make a class in each call
+@functools.lru_cache(maxsize=MAX_CLASSES)
 def _field_names(kind: Any) -> tuple[str, ...]:
     return tuple(field.name for field in dataclasses.fields(kind))
 
@@ -371,6 +371,11 @@ def _from_buffer(value: Any) -> Any:
     return array_ext(codes.MEMORYVIEW, data, view.shape or (), _dtype_of(view))
 
 
+def buffer_ext(value: bytearray | memoryview) -> Any:
+    """Gives the extension for a bytearray or a memoryview."""
+    return Ext(codes.BYTEARRAY, bytes(value)) if type(value) is bytearray else simpler(value)
+
+
 def _dtype_of(view: memoryview) -> str:
     """Give the numpy name of a buffer's elements."""
     form = view.format.lstrip("@=<>!|")
@@ -470,45 +475,70 @@ def _pattern(value: re.Pattern[Any]) -> Any:
     return prefix + value.pattern
 
 
+def text_of(value: Any) -> str | None:
+    """Gives the text as which a path, an address or the like travels; None for any other value."""
+    texts = (convert(value) for convert in (_from_path, _from_text_type))
+    return next((text for text in texts if type(text) is str), None)
+
+
 def _from_path(value: Any) -> Any:
     return os.fsdecode(value) if isinstance(value, os.PathLike) else _NO
 
 
-_CONVERSIONS: Final[tuple[Callable[[Any], Any], ...]] = (
-    _from_numpy,
-    _from_pandas,
-    _from_sparse,
-    _from_enum,
-    _from_struct,
-    _from_dataclass,
-    _from_attrs,
-    _from_arrow,
-    _from_polars,
-    _from_model,
-    _from_namedtuple,
-    _from_subclass,
-    _from_abstract,
-    _by_method("to_dict"),
-    _from_row,
-    _from_arrow_items,
-    _from_picture,
-    _from_image,
-    _from_torch,
-    _from_memory_file,
-    _from_array_method,
-    _from_buffer,
-    _from_path,
-    _from_text_type,
-    _from_tolist,
-    _by_method("isoformat"),
+def _of(*libraries: str) -> Callable[[type], bool]:
+    return lambda kind: any(is_from(kind, library) for library in libraries)
+
+
+def _has(*names: str) -> Callable[[type], bool]:
+    return lambda kind: any(hasattr(kind, name) for name in names)
+
+
+def _below(*bases: type) -> Callable[[type], bool]:
+    return lambda kind: issubclass(kind, bases)
+
+
+_CONVERSIONS: Final[tuple[tuple[Callable[[Any], Any], Callable[[type], bool]], ...]] = (
+    (_from_numpy, _of("numpy")),
+    (_from_pandas, _of("pandas")),
+    (_from_sparse, _of("scipy")),
+    (_from_enum, _below(enum.Enum)),
+    (_from_struct, _below(msgspec.Struct)),
+    (_from_dataclass, dataclasses.is_dataclass),
+    (_from_attrs, _has("__attrs_attrs__")),
+    (_from_arrow, _of("pyarrow")),
+    (_from_polars, _of("polars")),
+    (_from_model, _has("model_dump")),
+    (_from_namedtuple, _has("_fields")),
+    (_from_subclass, _below(*(base for base, _ in _BASES))),
+    (_from_abstract, _below(collections.abc.Collection)),
+    (_by_method("to_dict"), _has("to_dict")),
+    (_from_row, _has("_asdict")),
+    (_from_arrow_items, _of("pyarrow")),
+    (_from_picture, _of("PIL")),
+    (_from_image, _of("PIL")),
+    (_from_torch, _of("torch")),
+    (_from_memory_file, _has("__next__")),
+    (_from_array_method, _has("__array__", "__array_interface__")),
+    (_from_buffer, _below(object)),
+    (_from_path, _below(os.PathLike)),
+    (_from_text_type, _below(object)),
+    (_from_tolist, _has("tolist")),
+    (_by_method("isoformat"), _has("isoformat")),
 )
+"""Each conversion, with a test for the classes to whose values it may apply."""
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _conversions_for(*kinds: type) -> list[Callable[[Any], Any]]:
+    return [convert for convert, may_apply in _CONVERSIONS if any(map(may_apply, kinds))]
 
 
 def simpler(value: Any) -> Any:
     """Give the Ext or simpler value that stands for a value."""
     if isinstance(value, type):
         raise Unencodable(NO_ENCODING)
-    for convert in _CONVERSIONS:
+    kinds: tuple[Any, Any] = type(value), value.__class__  # they differ for a proxy
+    for convert in _conversions_for(*kinds):
         try:
             found = convert(value)
         except Unfaithful:

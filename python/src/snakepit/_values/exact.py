@@ -8,7 +8,8 @@ import struct
 import uuid
 from typing import TYPE_CHECKING, Any, Final
 
-from msgspec.msgpack import Ext
+import msgspec
+from ormsgpack import Ext, Fragment
 
 from snakepit._values import codes
 from snakepit._values.codes import DATETIME_TEXT, MAX_DEPTH, Marker, encoder
@@ -19,11 +20,12 @@ if TYPE_CHECKING:
 _MIN_INT: Final = -(1 << 63)
 _MAX_INT: Final = (1 << 64) - 1
 SCALARS: Final = frozenset({type(None), bool, int, float, str, bytes})
+_json: Final = msgspec.json.Encoder().encode
 NO_ENCODING: Final = "no encoding"
 TOO_DEEP: Final = f"deeper than {MAX_DEPTH}"
 
 
-class Unencodable(Exception):  # noqa: N818 - Builder catches it; no caller sees it
+class Unencodable(Exception):  # noqa: N818 - Writer catches it; no caller sees it
     """The value becomes a marker; the argument says why."""
 
 
@@ -34,7 +36,8 @@ def _int(value: int) -> Any:
     return Ext(codes.BIGINT, (b"\x01" if value < 0 else b"\x00") + abs(value).to_bytes(size))
 
 
-def _str(value: str) -> Any:
+def text_ext(value: str) -> Any:
+    """Gives a text as it is, unless it has a lone surrogate."""
     try:
         value.encode()
     except UnicodeEncodeError:
@@ -54,8 +57,16 @@ def datetime_ext(value: dt.datetime) -> Any:
     return Ext(codes.DATETIME, text.encode())
 
 
-def _date(value: dt.date) -> Any:
-    return Ext(codes.DATE, value.isoformat().encode())
+def _datetime(value: dt.datetime) -> Any:
+    """Has msgspec write the usual times, in a quarter of the time that isoformat takes."""
+    zone = value.tzinfo
+    if zone is None:
+        return Ext(codes.DATETIME, _json(value)[1:-1])
+    if zone is dt.UTC:
+        return Ext(codes.DATETIME, _json(value)[1:-2] + b"+00:00")
+    if hasattr(zone, "key") or hasattr(zone, "zone"):
+        return datetime_ext(value)
+    return Ext(codes.DATETIME, value.isoformat().encode())
 
 
 def time_ext(value: dt.time) -> Any:
@@ -69,18 +80,26 @@ def _timedelta(value: dt.timedelta) -> Any:
     )
 
 
+def _ext(value: msgspec.msgpack.Ext) -> Any:
+    if value.code in (
+        codes.JSON_TEXT,
+        codes.FORMS,
+    ):  # a caller may have sent it, and hosts trust it
+        raise Unencodable("only the SDK writes this extension")
+    return Fragment(encoder.encode(value))
+
+
 EXACT: Final[dict[type, Callable[[Any], Any]]] = {
     **dict.fromkeys(SCALARS, lambda v: v),
     int: _int,
-    str: _str,
-    bytearray: lambda v: Ext(codes.BYTEARRAY, bytes(v)),
-    dt.datetime: datetime_ext,
-    dt.date: _date,
+    dt.datetime: _datetime,
+    dt.date: lambda v: Ext(codes.DATE, _json(v)[1:-1]),
     dt.time: time_ext,
     dt.timedelta: _timedelta,
     decimal.Decimal: lambda v: Ext(codes.DECIMAL, str(v).encode()),
-    uuid.UUID: lambda v: Ext(codes.UUID, v.bytes),
+    uuid.UUID: lambda v: Ext(codes.UUID, v.int.to_bytes(16)),
     complex: lambda v: Ext(codes.COMPLEX, struct.pack(">dd", v.real, v.imag)),
     Ext: lambda v: v,
+    msgspec.msgpack.Ext: _ext,
     Marker: lambda v: Ext(codes.MARKER, encoder.encode(v)),
 }

@@ -50,7 +50,7 @@ class Client(Configured):
 
         A ``SecretStr`` is sent as its value. A photo is turned upright, and CMYK or HSV becomes
         RGB. A returned image is an array of pixels unless ``returns`` is ``Image.Image``. A figure
-        is a File with ``declared``, and otherwise a Marker. A single ``pd.Timestamp`` or
+        is a File. A single ``pd.Timestamp`` or
         ``pd.Timedelta`` loses its nanoseconds; send its ``to_numpy()`` to keep them.
         """
         return finish(Call(self._settings, tool, arguments, gather=True).next())

@@ -97,7 +97,7 @@ class Configured:
         - ``caller``: the name under which calls share a queue fairly.
         - ``metadata``: texts for the tool's ``ctx.metadata``. The client adds the ``traceparent``
           of OpenTelemetry's current span.
-        - ``declared``: the result has only its declared fields, as over HTTP.
+        - ``declared``: the tool's serializers that are only for JSON run too, as over HTTP.
         - ``must_exist``: the call fails instead of opening its session.
         - ``affinity``, ``concurrent``, ``availability``: the settings of a session that the call
           opens.

@@ -9,6 +9,7 @@ from snakepit._api.file import File
 from snakepit._tools import check
 from snakepit._tools.hints import HintError, Reader
 from snakepit._values.arguments import encode
+from snakepit._values.collector import uncollected
 
 __all__ = ["Decoder", "encode"]
 
@@ -24,6 +25,9 @@ class Decoder:
             raise TypeError(str(e)) from None
 
     def decode(self, payload: bytes) -> Any:
+        return uncollected(self._decoded, payload)
+
+    def _decoded(self, payload: bytes) -> Any:
         try:
             value = _values.decode(payload) if payload else None
             if self._checker is not None:

@@ -54,7 +54,7 @@ from snakepit._process.patches import eventloop, finalizers, pyplot
 from snakepit._sessions import memorytools, ownmodules
 from snakepit._sessions.state import GET, SET
 from snakepit._tools import hooks
-from snakepit._tools.results.result import knobs_of
+from snakepit._tools.results.result import Knobs
 from snakepit._tools.toolloop import ToolLoop
 from snakepit._values.codec import KEPT, forms_of
 from snakepit.testing import _memoryhost
@@ -120,7 +120,7 @@ class Harness:
             session: the session of the calls.
             caller: who makes the calls; None for the host's own program.
             strict: as the host's knob strict_results.
-            declared: results are what HTTP and MCP get: the declared fields and no others.
+            declared: serializers that are only for JSON run too, as for HTTP and MCP.
             check_results: as the host's knob of this name.
             result_aliases: as the host's knob of this name.
             edition: as the host's knob of this name.
@@ -142,7 +142,7 @@ class Harness:
         self._new_toolbox = functools.partial(_target.toolbox_of, found, adapter_args)
         self._resources = dict(resources or {})
         self._strict = strict
-        self._knobs = knobs_of(aliases=result_aliases, check=check_results)
+        self._knobs = Knobs(aliases=result_aliases, check=check_results)
         self._workers = contextlib.ExitStack()  # closes them, the killed ones too
         self._host_tools: dict[str, Callable[..., object]] = {}
         self._job_store = JobStore(self._check_job)
@@ -515,7 +515,7 @@ class Harness:
         self._calls += 1
         request = Request(
             tool=tool,
-            payload=_values.encode(arguments, strict=True),
+            payload=_values.encode_arguments(arguments),
             id=f"call-{self._calls}",
             session=session,
             deadline=time.monotonic() + self.timeout,

@@ -69,7 +69,7 @@ class HostLink:
         if self._pid != os.getpid():
             raise RuntimeError("a forked child can't call host tools: do it in the cell")
         try:
-            payload = _values.encode(arguments, strict=True, tables=self._tables)
+            payload = _values.encode_arguments(arguments, tables=self._tables)
         except errors.InvalidResultError as e:
             text = f"{tool} wasn't called, since an argument can't be sent: {e.message}"
             raise errors.InvalidArgumentsError(text) from None

@@ -33,8 +33,9 @@ A tool can't be called if it requires a value that can't travel, such as a socke
 
 pydantic's ``Field`` works as a default and inside ``Annotated``, with its default, factory,
 aliases, bounds and ``strict``. So do FastAPI's ``Query`` and ``Body``, while ``Header`` and
-``Cookie`` keep the worker from starting. A parameter's description comes from the hint, or from a
-docstring in the style of Google, numpy or Sphinx.
+``Cookie`` keep the worker from starting. As in FastAPI, the default ``...`` makes a parameter
+required. A parameter's description comes from the hint, or from a docstring in the style of Google,
+numpy or Sphinx.
 
 Each call gets its own copy of the data in a default: lists, dicts, sets and their like, records
 with fields, arrays, frames, and objects of your own classes that hold only data. Make data that
@@ -65,17 +66,18 @@ If pydantic's engine can't compile a pattern, as with a look-ahead, Python's ``r
 patterns of that hint. There ``$`` also matches before a final newline, and ``[[:alpha:]]`` is no
 class.
 
+A validator that runs before a field's type, such as a ``BeforeValidator``, gets the value as it was
+sent. For bytes in JSON that is their base64. The SDK needs pydantic 2.10 or newer, if you use it.
+
 Hints may be postponed or in quotes. An import under ``if TYPE_CHECKING:`` is run when the adapter
 starts; if it fails, that part of the hint takes any value. A name that is defined nowhere keeps the
-worker from starting, unless it's in the return hint. There either fails a call that gets only
-declared fields, if its result has fields.
+worker from starting, unless it's in the return hint. There either fails each call whose result has
+fields.
 """
 
-# A hint becomes a tree of nodes. msgspec checks the values as far as it knows the hints, since it's
-# the fastest. The nodes do the rest: constraints and classes that msgspec doesn't know, and the
-# forms that values have in JSON.
+# A hint becomes a tree of nodes, which describes it. A compiler makes a schema of pydantic-core of
+# that tree, and the core hands back to the leaves only what it doesn't know.
 
-from snakepit._tools.hints.classdefaults import ClassDefaults
 from snakepit._tools.hints.classes import Impossible
 from snakepit._tools.hints.copies import copier_of
 from snakepit._tools.hints.declarations import MISSING, Declaration, declared
@@ -83,25 +85,20 @@ from snakepit._tools.hints.docstrings import descriptions
 from snakepit._tools.hints.factories import has_factory
 from snakepit._tools.hints.models import checked_again
 from snakepit._tools.hints.node import (
-    NOT_NATIVE,
+    NOTHING,
     Definitions,
     HintError,
     Misfit,
     Node,
-    as_it_is,
-    msgspec_knows,
     reaches_user_code,
 )
 from snakepit._tools.hints.parts import bare, has_items
 from snakepit._tools.hints.reader import Reader, unaliased
 from snakepit._tools.hints.records import describe
-from snakepit._tools.hints.unknownkeys import outline
-from snakepit._tools.hints.unquoting import readings
 
 __all__ = [
     "MISSING",
-    "NOT_NATIVE",
-    "ClassDefaults",
+    "NOTHING",
     "Declaration",
     "Definitions",
     "HintError",
@@ -109,7 +106,6 @@ __all__ = [
     "Misfit",
     "Node",
     "Reader",
-    "as_it_is",
     "bare",
     "checked_again",
     "copier_of",
@@ -118,9 +114,6 @@ __all__ = [
     "descriptions",
     "has_factory",
     "has_items",
-    "msgspec_knows",
-    "outline",
     "reaches_user_code",
-    "readings",
     "unaliased",
 ]

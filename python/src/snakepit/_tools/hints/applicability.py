@@ -26,7 +26,7 @@ from typing import (
 
 from snakepit._tools.hints import containers
 from snakepit._tools.hints.coreschema import has_own_core_schema
-from snakepit._tools.hints.node import NOT_NATIVE, HintError, Node
+from snakepit._tools.hints.node import NOTHING, HintError, Node
 from snakepit._tools.hints.unions import OneOf
 
 if TYPE_CHECKING:
@@ -112,13 +112,6 @@ class Applicability:
         return rule.is_length() and _class_of(self._base) is Literal
 
 
-def may_be_set(node: Node) -> bool:
-    """Reports whether a hint names a set, also as an option of a union."""
-    kind = get_origin(node.hint) or node.hint
-    is_set = isinstance(kind, type) and issubclass(kind, AbstractSet)
-    return is_set or any(map(may_be_set, node.alternatives()))
-
-
 def _may_be(kinds: tuple[type, ...], node: Node) -> bool:
     """Reports whether a value of a hint may have one of some classes."""
     kind = _class_of(node)
@@ -142,7 +135,7 @@ def _check_rules(rules: list[Rule], node: Node) -> None:
 
 def _try_on_sample(rules: list[Rule], node: Node) -> None:
     """Raises HintError for a rule that can't be applied to a type."""
-    if node.sample is NOT_NATIVE:
+    if node.sample is NOTHING:
         return
     for rule in rules:
         if rule.is_own_code:
@@ -161,7 +154,10 @@ def _sample_for(rule: Rule, node: Node) -> Any:
     stands_for_container = type(node.sample) is tuple
     if stands_for_container and isinstance(rule.bound, AbstractSet | list | tuple):
         container = _unannotated(node)
-        return container.convert({} if isinstance(container, containers.Map) else [], {})
+        if isinstance(container, containers.Map):
+            return {}
+        if isinstance(container, containers.Sequence):
+            return (container.make or list)([])
     return node.sample
 
 
@@ -171,7 +167,7 @@ def _can_test(rule: Rule, node: Node) -> bool:
         _try_on_sample([rule], node)
     except HintError:
         return False
-    return node.sample is not NOT_NATIVE
+    return node.sample is not NOTHING
 
 
 def _is_open(node: Node) -> bool:

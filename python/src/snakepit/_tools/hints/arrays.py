@@ -13,10 +13,9 @@ from msgspec.msgpack import Ext
 from typing_extensions import override
 
 from snakepit import _values
-from snakepit._tools.hints.node import Definitions, Misfit, Node, Schema, Tried, got, type_name
+from snakepit._tools.hints.node import Definitions, Leaf, Misfit, Schema, Spent, got, type_name
 from snakepit._tools.hints.scalars import KINDS, NON_FINITE, Scalar
 from snakepit._tools.hints.shapes import sizes_of
-from snakepit._tools.hints.unions import OneOf
 from snakepit._values import codes
 from snakepit._values.libraries import imported
 
@@ -101,7 +100,7 @@ def _dtypes(kind: type) -> list[Any]:
     return [_dtype(kind)] if names is None else [np.dtype(name) for name in names]
 
 
-class NumpyScalar(Node):
+class NumpyScalar(Leaf):
     """A scalar class such as ``np.float64``, made of a number."""
 
     def __init__(self, hint: Any) -> None:
@@ -114,10 +113,10 @@ class NumpyScalar(Node):
         self.sample = self._base.sample
 
     @override
-    def convert(self, value: Any, tried: Tried) -> Any:
+    def convert(self, value: Any, spent: Spent) -> Any:
         if isinstance(value, self.kind):
             return value
-        plain = self._base.convert(value, tried)
+        plain = self._base.convert(value, spent)
         if self.dtype is None:
             return numpy().asarray(plain)[()]
         return cast(numpy().asarray(plain), self.dtype)[()]
@@ -129,7 +128,7 @@ class NumpyScalar(Node):
         return self._base.schema(defs)
 
 
-class NumpyArray(Node):
+class NumpyArray(Leaf):
     """An array, made of nested lists."""
 
     def __init__(self, hint: Any, kind: Any, scalar: Any = None) -> None:
@@ -157,7 +156,7 @@ class NumpyArray(Node):
         return None if self.sizes is None else len(self.sizes)
 
     @override
-    def convert(self, value: Any, tried: Tried) -> Any:
+    def convert(self, value: Any, spent: Spent) -> Any:
         made = self._from_array(self._uncast(value))
         return made if isinstance(made, self._kind or numpy().ndarray) else made.view(self._kind)
 
@@ -379,10 +378,8 @@ class _Items:
             return self._numbers(kinds)
         plain = self._item_type(kinds)
         time = {dt.datetime: "M8[us]", dt.timedelta: "m8[us]"}.get(plain)
-        item: Node = Scalar(plain, KINDS[plain])
-        if time is not None and type(None) in kinds:  # Go and JSON have nil for NaT
-            item = OneOf(plain | None, [item, Scalar(type(None), KINDS[type(None)])])
-        self._value = _replaced(self._value, item)
+        takes_none = time is not None  # Go and JSON have nil for NaT
+        self._value = _replaced(self._value, Scalar(plain, KINDS[plain]), takes_none=takes_none)
         return self._numbers({int}) if plain is int else _together(np.array(self._value, time))
 
     def _numbers(self, kinds: set[type]) -> Any:
@@ -470,17 +467,17 @@ def _leaves(value: Any) -> Iterator[Any]:
         yield from _leaves(item)
 
 
-def _replaced(value: Any, node: Node) -> Any:
+def _replaced(value: Any, node: Leaf, *, takes_none: bool) -> Any:
     """Replaces the items of nested lists by what a hint makes of them."""
     if type(value) not in (list, tuple):
-        made = node.convert(value, {})
+        made: Any = None if value is None and takes_none else node.convert(value, {})
         # numpy's times are in UTC and have no zone.
         aware = isinstance(made, dt.datetime) and made.tzinfo is not None
         return made.astimezone(dt.UTC).replace(tzinfo=None) if aware else made
     out = []
     for i, item in enumerate(value):
         try:
-            out.append(_replaced(item, node))
+            out.append(_replaced(item, node, takes_none=takes_none))
         except Misfit as e:
             raise e.in_item(i) from None
     return out

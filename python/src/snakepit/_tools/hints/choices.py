@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import enum
 from typing import Any, Final
 
 import msgspec
@@ -10,32 +11,32 @@ from typing_extensions import override
 
 from snakepit._tools.hints.node import (
     Definitions,
+    Leaf,
     Misfit,
-    Node,
     Schema,
-    Tried,
+    Spent,
+    got,
     json_form,
-    misfit_of,
+    short,
 )
 from snakepit._tools.hints.scalars import KINDS, Scalar
 
 
-class Choice(Node):
+class Choice(Leaf):
     """An enum or a Literal: one of several values."""
 
-    def __init__(self, hint: Any, options: list[tuple[Any, Any]], *, exact: bool) -> None:
+    def __init__(self, hint: Any, options: list[tuple[Any, Any]]) -> None:
         """Indexes the options by their JSON form.
 
         Args:
             hint: the enum's class or the Literal.
             options: what travels, and what the tool gets for it.
-            exact: msgspec knows the hint.
 
         Raises:
             InvalidResultError: a value can't travel.
         """
         self.hint = hint
-        self.exact = exact
+        self.options = options
         self.values = [json_form(sent) for sent, _ in options]
         self._options = {
             _known_by(v): made for v, (_, made) in zip(self.values, options, strict=True)
@@ -43,18 +44,18 @@ class Choice(Node):
         self.name = " | ".join(dict.fromkeys(_TYPE_NAMES.get(type(s), "any") for s, _ in options))
 
     @override
-    def convert(self, value: Any, tried: Tried) -> Any:
+    def convert(self, value: Any, spent: Spent) -> Any:
         if isinstance(self.hint, type) and isinstance(value, self.hint):
             return value
-        failure: Misfit | None = None
-        if self.exact:
-            try:
-                return msgspec.convert(value, self.hint)
-            except msgspec.ValidationError as e:
-                failure = misfit_of(e)
         with contextlib.suppress(Exception):  # what can't be encoded is none of the options
             return self._options[_known_by(json_form(value))]
-        raise failure or Misfit("Invalid enum value")
+        if {"any", _TYPE_NAMES.get(type(value))}.isdisjoint(self.name.split(" | ")):
+            raise got(self.name, value)
+        if isinstance(self.hint, enum.EnumType) and type(value) is not bool:
+            with contextlib.suppress(ValueError):  # its _missing_ may know the value
+                return self.hint(value)
+        msg = f"Invalid enum value {short(value)}"
+        raise Misfit(msg)
 
     @override
     def holds(self, value: object) -> bool:
@@ -75,20 +76,19 @@ def _known_by(value: Any) -> bytes:
     return msgspec.json.encode(value, order="deterministic")
 
 
-class Flags(Node):
+class Flags(Leaf):
     """An ``enum.Flag``: any sum of its values."""
 
-    exact = True
     name = "int"
 
     def __init__(self, hint: Any) -> None:
         self.hint = hint
 
     @override
-    def convert(self, value: Any, tried: Tried) -> Any:
+    def convert(self, value: Any, spent: Spent) -> Any:
         if isinstance(value, self.hint):
             return value
-        number = Scalar(int, KINDS[int]).convert(value, tried)
+        number = Scalar(int, KINDS[int]).convert(value, spent)
         try:
             return self.hint(number)
         except ValueError:

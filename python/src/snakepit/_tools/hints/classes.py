@@ -19,10 +19,11 @@ from snakepit import _values
 from snakepit._tools.hints.node import (
     Definitions,
     HintError,
+    Leaf,
     Misfit,
     Node,
     Schema,
-    Tried,
+    Spent,
     got,
     type_name,
 )
@@ -66,7 +67,7 @@ def arrives(kind: Any) -> bool:
     return any(issubclass(sent, kind) for sent in _ON_THE_WIRE)
 
 
-class Instance(Node):
+class Instance(Leaf):
     """A class whose instances are taken as they are."""
 
     def __init__(self, hint: Any) -> None:
@@ -75,7 +76,7 @@ class Instance(Node):
         self.name = type_name(self.kind)
 
     @override
-    def convert(self, value: Any, tried: Tried) -> Any:
+    def convert(self, value: Any, spent: Spent) -> Any:
         try:
             fits = isinstance(value, self.kind)
         except TypeError:  # a protocol that can't be checked
@@ -133,18 +134,19 @@ class Made(Node):
         self.hint = hint
         self.kind: Any = get_origin(hint) or hint
         self.name = type_name(self.kind)
-        self._base = base
+        self.base = base
         self._make = make
 
     @override
     def alternatives(self) -> Iterable[Node]:
-        return (self._base,)
+        return (self.base,)
 
-    @override
-    def convert(self, value: Any, tried: Tried) -> Any:
-        if isinstance(value, self.kind):
-            return value
-        plain = self._base.convert(value, tried)
+    def make(self, plain: Any) -> Any:
+        """Makes an instance of a value that fits base.
+
+        Raises:
+            Misfit: the class refuses it.
+        """
         try:
             return self._make(plain)
         except RecursionError:
@@ -162,7 +164,7 @@ class Made(Node):
     def schema(self, defs: Definitions) -> Schema:
         if defs.output and not issubclass(self.kind, (os.PathLike, *_ON_THE_WIRE)):
             return {"description": self.name}  # it may come as a marker
-        schema = self._base.schema(defs)
+        schema = self.base.schema(defs)
         form = _FORMATS.get(self.name)
         return {"description": self.name} | schema | ({"format": form} if form else {})
 

@@ -12,13 +12,19 @@ from typing_extensions import override
 
 from snakepit._tools.hints import fields, names
 from snakepit._tools.hints.declarations import is_field
-from snakepit._tools.hints.models import Validated, config_of, core_schema_of
-from snakepit._tools.hints.node import HintError
+from snakepit._tools.hints.models import (
+    Validated,
+    config_of,
+    core_schema_of,
+    has_validators,
+    is_strict_in,
+)
+from snakepit._tools.hints.node import HintError, has_fields
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from snakepit._tools.hints.node import Tried
+    from snakepit._tools.hints.node import Node
 
 # The SDK converts more types than pydantic does, so these options alone don't hand a class over.
 _WITHOUT_EFFECT: Final = frozenset({"arbitrary_types_allowed", "from_attributes", "title"})
@@ -70,8 +76,6 @@ class Configured(Validated):
         self.name = "object"
         self.drops_keys = True
         self.decides_on_keys = "extra" in config_of(self.kind) or _reads_whole_input(self.kind)
-        self.rechecked = typing_extensions.is_typeddict(self.kind)
-        self._passes_config = bool(config_of(self.kind).keys() - _WITHOUT_EFFECT)
         try:
             self.hints = fields.field_hints(hint, local_names, lambda _: None)
             core_schema_of(hint)  # pydantic reports an unknown name only at the first use
@@ -110,23 +114,15 @@ class Configured(Validated):
 
     def left_to_pydantic(self) -> list[Any]:
         """Lists the hints of the fields that pydantic alone checks."""
-        converted = set(filter(self._is_misread, self._fields))
-        return [hint for name, hint in self.hints.items() if name not in converted]
+        return [hint for name, hint in self.hints.items() if self.converting_field(name) is None]
 
-    @override
-    def _is_misread(self, name: str) -> bool:
-        """Has the SDK convert each field first, as in any plain class, unless code reads it raw."""
-        return not self.reads_text_at(name) and not self._is_encoded(name)
-
-    @override
-    def convert(self, value: Any, tried: Tried) -> Any:
-        made = super().convert(value, tried)
-        # pydantic checks an Iterable lazily, and it could then be read only once.
-        held = made if isinstance(made, dict) else getattr(made, "__dict__", {})
-        lazy = [name for name, item in held.items() if type(item).__name__ == "ValidatorIterator"]
-        for name in lazy:
-            held[name] = list(held[name])
-        return made
+    def converting_field(self, name: str) -> Node | None:
+        """Gives a field's hint if the SDK converts the field first, as in any plain class."""
+        node = self._fields.get(name)
+        if node is None or self.reads_raw_at(name) or has_fields(node) or has_validators(node):
+            return None
+        is_strict = config_of(self.kind).get("strict") or is_strict_in(self._infos[name].metadata)
+        return None if is_strict else node
 
     @override
     def reads_text_at(self, key: object) -> bool:

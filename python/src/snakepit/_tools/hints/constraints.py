@@ -4,21 +4,19 @@ from __future__ import annotations
 
 import inspect
 import sys
-from typing import TYPE_CHECKING, Annotated, Any, get_args
+from typing import TYPE_CHECKING, Any, get_args
 
 import msgspec
 from typing_extensions import override
 
 from snakepit._tools.hints import rules
-from snakepit._tools.hints.applicability import Applicability, OtherTypeError, may_be_set
+from snakepit._tools.hints.applicability import Applicability, OtherTypeError
 from snakepit._tools.hints.node import (
-    NOT_NATIVE,
     Definitions,
     HintError,
     Misfit,
     Node,
     Schema,
-    Tried,
 )
 from snakepit._tools.hints.rules import LENGTHS, Rule
 from snakepit._values.libraries import imported
@@ -33,8 +31,6 @@ class Extra(msgspec.Struct):
     rules: list[Rule] = []
     schema: Schema = {}
     """The description, for example."""
-    exact: bool = True
-    """msgspec reads all rules from the hint itself."""
     pydantic: bool = False
     """Only pydantic can check it."""
 
@@ -109,11 +105,9 @@ def _read_one(item: Any, base: Node, extra: Extra) -> None:
         if getattr(item, "discriminator", None) is not None:
             extra.pydantic = True
     elif _is_pydantic(item) or _has_own_schema(item):
-        extra.exact = False
         extra.pydantic = True
         Applicability(base).check_pydantic(item)
     elif known is not None and isinstance(item, known.BaseMetadata | known.Not):
-        extra.exact = False
         found = rules.of_annotation(item)
         Applicability(base).check_annotation(found)
         extra.rules += found
@@ -140,15 +134,10 @@ class Constrained(Node):
         self.base = base
         self.name = base.name
         self.sample = base.sample
-        # msgspec would count the items that were sent, before a set drops the equal ones.
-        self._counts_set = any(rule.is_length() for rule in extra.rules) and may_be_set(base)
-        self.exact = extra.exact and not self._counts_set
         self.fixed = base.fixed
-        self.has_rules = bool(extra.rules)
-        self.bounded = base.bounded or bool(extra.rules)
-        self.crashes = self.fixed and self.bounded
+        self.rules = extra.rules
         self.described = "description" in extra.schema
-        # A rule that msgspec can't check may be a predicate.
+        # A rule without keywords may be a predicate.
         self.user_code = any(rule.meta is None for rule in extra.rules)
         self._extra = extra
         self._applicability = Applicability(base)
@@ -161,22 +150,6 @@ class Constrained(Node):
     @override
     def alternatives(self) -> Iterable[Node]:
         return (self.base,)
-
-    @override
-    def native(self) -> Any:
-        if (native := super().native()) is not NOT_NATIVE:
-            return native
-        base = NOT_NATIVE if self._counts_set else self.base.native()
-        if base is NOT_NATIVE or any(r.meta is None for r in self._extra.rules if r.says):
-            return NOT_NATIVE
-        for rule in self._extra.rules:
-            if rule.meta:
-                base = Annotated[base, msgspec.Meta(**rule.meta)]
-        return base
-
-    @override
-    def convert(self, value: Any, tried: Tried) -> Any:
-        return self.verify(self.base.convert(value, tried))
 
     def verify(self, made: Any) -> Any:
         """Applies the rules to a value that has the type, and gives it back.

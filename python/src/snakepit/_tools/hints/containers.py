@@ -6,29 +6,30 @@ import array
 import collections
 import collections.abc
 import contextlib
+import functools
 import itertools
-from typing import TYPE_CHECKING, Any, Final, get_args
+from typing import TYPE_CHECKING, Any, Final, NoReturn, get_args
 
 import msgspec
 from typing_extensions import override
 
 from snakepit._tools.hints.choices import Choice
 from snakepit._tools.hints.node import (
-    NOT_NATIVE,
+    NOTHING,
     Definitions,
+    Leaf,
     Misfit,
     Node,
     Schema,
-    Tried,
+    Spent,
     got,
-    misfit_in,
     misfit_of,
 )
 from snakepit._tools.hints.scalars import Scalar, key_from_json
 from snakepit._values.libraries import imported
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Iterable
 
 _ARRAYS: Final = (list, tuple, set, frozenset)
 
@@ -63,15 +64,6 @@ MAPS: Final[dict[Any, Any]] = {
     collections.ChainMap: collections.ChainMap,
 }
 
-_NATIVE: Final = frozenset(
-    {
-        *(k for k in SEQUENCES if k is not collections.deque),
-        dict,
-        collections.abc.Mapping,
-        collections.abc.MutableMapping,
-    }
-)
-
 
 def listed(value: Any) -> Any:
     """Gives the items of what travels like a list; None for anything else."""
@@ -93,13 +85,6 @@ def _omits_misfits(items: Iterable[Any]) -> bool:
     return any(is_omission(m) for item in items for m in getattr(item, "__metadata__", ()))
 
 
-def _misfits_after(index: int, container: Node, items: Iterable[Any]) -> Iterator[Misfit]:
-    for i, item in itertools.islice(enumerate(items), index + 1, None):
-        node = container.part_at(i)
-        for misfit in misfit_in(node, item) if node is not None else ():
-            yield misfit.in_item(i)
-
-
 class Sequence(Node):
     """A type with items of one kind."""
 
@@ -108,12 +93,10 @@ class Sequence(Node):
 
     def __init__(self, hint: Any, kind: Any, item: Node) -> None:
         self.hint = hint
-        self._kind = kind
-        self._make = SEQUENCES.get(kind)
+        self.kind = kind
+        self.make = SEQUENCES.get(kind)
         self.item = item
-        self._omits_misfits = _omits_misfits(get_args(hint)[:1])
-        self.exact = kind in _NATIVE
-        self._list: Any = list.__class_getitem__(item.hint)
+        self.omits_misfits = _omits_misfits(get_args(hint)[:1])
 
     @override
     def parts(self) -> Iterable[Node]:
@@ -128,51 +111,35 @@ class Sequence(Node):
         """Finds nothing: a caller can always send an empty one."""
         return None
 
-    @override
-    def native(self) -> Any:
-        item = self.item.native()
-        if not self.exact or item is NOT_NATIVE:
-            return NOT_NATIVE
-        return self._kind[item, ...] if self._kind is tuple else self._kind[item]
+    def listed(self, value: Any) -> Any:
+        """Gives the items of a value that is no list.
 
-    @override
-    def convert(self, value: Any, tried: Tried) -> Any:
-        if self._make is None and not isinstance(value, _ARRAYS):
-            # JSON can bring these in the place of a list. A map may stand for its pairs.
-            if isinstance(value, str | dict) and not self.item.fixed:
-                self._items(list(dict.fromkeys(value)), tried)
-            if isinstance(value, self._kind):
-                return value
-            raise got(self.name, value)
+        Raises:
+            Misfit: it has none.
+        """
         items = listed(value)
-        if items is None:
-            raise got(self.name, value)
-        made = self._items(items, tried)
-        try:
-            return (self._make or type(value))(made)
-        except TypeError as e:  # a list in a set
-            raise Misfit(str(e)) from None
+        return self.refuse(value) if items is None else list(items)
 
-    def _items(self, items: Any, tried: Tried) -> list[Any]:
-        if isinstance(self.item, Scalar) and self.item.exact:  # nearly always all of them fit
-            with contextlib.suppress(msgspec.ValidationError):
-                made: list[Any] = msgspec.convert(items, self._list)
-                return made
-        out = []
-        for i, item in enumerate(items):
-            try:
-                out.append(self.item.convert(item, tried))
-            except Misfit as e:
-                if self._omits_misfits:
-                    continue
-                raise e.in_item(i).then(_misfits_after, i, self, items) from None
-        return out
+    def refuse(self, value: Any) -> NoReturn:
+        """Raises the Misfit for a value without items."""
+        raise got(self.name, value)
+
+    def made_of(self, items: list[Any]) -> Any:
+        """Makes the hint's container.
+
+        Raises:
+            Misfit: a set would have a list.
+        """
+        try:
+            return (self.make or list)(items)
+        except TypeError as e:
+            raise Misfit(str(e)) from None
 
     @override
     def schema(self, defs: Definitions) -> Schema:
         items = self.item.schema(defs)
         schema: Schema = {"type": "array", "items": items} if items else {"type": "array"}
-        if self._make in (set, frozenset) and not (defs.output and self._may_repeat()):
+        if self.make in (set, frozenset) and not (defs.output and self._may_repeat()):
             schema["uniqueItems"] = True
         return schema
 
@@ -186,52 +153,40 @@ class FixedTuple(Node):
 
     name = "array"
     sample = ()
-    exact = True
 
     def __init__(self, hint: Any, items: list[Node]) -> None:
         self.hint = hint
         self.fixed = bool(items)
-        self._items = items
+        self.items = items
 
     @override
     def parts(self) -> Iterable[Node]:
-        return self._items
+        return self.items
 
     @override
     def part_at(self, key: object) -> Node | None:
-        return self._items[key] if isinstance(key, int) and 0 <= key < len(self._items) else None
+        return self.items[key] if isinstance(key, int) and 0 <= key < len(self.items) else None
 
-    @override
-    def native(self) -> Any:
-        items = [i.native() for i in self._items]
-        return (
-            NOT_NATIVE
-            if any(i is NOT_NATIVE for i in items)
-            else tuple.__class_getitem__(tuple(items))
-        )
+    def listed(self, value: Any) -> Any:
+        """Gives the items of a value.
 
-    @override
-    def convert(self, value: Any, tried: Tried) -> Any:
+        Raises:
+            Misfit: it has none, or too few or too many.
+        """
         items = listed(value)
         if items is None or isinstance(items, set | frozenset):
             raise got(self.name, value)
-        if len(items) != len(self._items):
-            msg = f"Expected `array` of length {len(self._items)}, got {len(items)}"
+        if len(items) != len(self.items):
+            msg = f"Expected `array` of length {len(self.items)}, got {len(items)}"
             raise Misfit(msg)
-        out = []
-        for i, (node, item) in enumerate(zip(self._items, items, strict=True)):
-            try:
-                out.append(node.convert(item, tried))
-            except Misfit as e:
-                raise e.in_item(i).then(_misfits_after, i, self, items) from None
-        return tuple(out)
+        return list(items)
 
     @override
     def schema(self, defs: Definitions) -> Schema:
-        count = len(self._items)
+        count = len(self.items)
         schema: Schema = {"type": "array", "minItems": count, "maxItems": count}
         if count:
-            schema |= {"prefixItems": [i.schema(defs) for i in self._items], "items": False}
+            schema |= {"prefixItems": [i.schema(defs) for i in self.items], "items": False}
         return schema
 
 
@@ -239,111 +194,61 @@ class Map(Node):
     """A type with keys of one kind and values of one kind."""
 
     name = "object"
+    is_map = True
     sample = ()
 
     def __init__(self, hint: Any, kind: Any, key: Node, value: Node) -> None:
         self.hint = hint
-        self._kind = kind
-        self._key = key
-        self._value = value
-        self._omits_misfits = _omits_misfits(get_args(hint)[1:])
-        self._is_flat = all(isinstance(n, Scalar) and n.exact for n in (key, value))
-        self._flat: Any = dict.__class_getitem__((key.hint, value.hint))
-        self.exact = kind in _NATIVE
+        self.key = key
+        self.value = value
+        self.omits_misfits = _omits_misfits(get_args(hint)[1:])
+        self.make: Any = MAPS[kind]
+        if kind is collections.defaultdict:
+            self.make = functools.partial(kind, _factory(value))
 
     @override
     def parts(self) -> Iterable[Node]:
-        return (self._key, self._value)
+        return (self.key, self.value)
 
     @override
     def part_at(self, key: object) -> Node | None:
-        return self._value
+        return self.value
 
     @override
     def impossible(self, seen: set[int]) -> Node | None:
         """Finds nothing: a caller can always send an empty one."""
         return None
 
-    @override
-    def native(self) -> Any:
-        key, value = self._key.native(), self._value.native()
-        if not self.exact or key is NOT_NATIVE or value is NOT_NATIVE:
-            return NOT_NATIVE
-        return self._kind[key, value]
+    def entries(self, value: Any) -> Any:
+        """Gives a map as it is.
 
-    @override
-    def convert(self, value: Any, tried: Tried) -> Any:
+        Raises:
+            Misfit: the value is none.
+        """
         if not isinstance(value, collections.abc.Mapping):
             raise got(self.name, value)
-        if self._is_flat:  # nearly always only the keys are text
-            with contextlib.suppress(msgspec.ValidationError):
-                made = msgspec.convert(value, self._flat, str_keys=True)
-                return self._made(value, made)
-        out = {}
-        for k, v in self._pairs(value):
-            try:
-                key = self._converted_key(k, tried)
-            except Misfit as e:
-                raise e.then(self._value_misfit, k, v).then(self._misfits_after, k, value) from None
-            try:
-                out[key] = self._value.convert(v, tried)
-            except Misfit as e:
-                if self._omits_misfits:
-                    continue
-                raise e.in_map(k).then(self._misfits_after, k, value) from None
-            except TypeError as e:  # a key that can't be hashed
-                raise Misfit(str(e)) from None
-        return self._made(value, out)
+        return value
 
-    def _misfits_after(self, key: Any, value: Any) -> Iterator[Misfit]:
-        from_key = itertools.dropwhile(lambda pair: pair[0] is not key, self._pairs(value))
-        for k, v in itertools.islice(from_key, 1, None):
-            try:
-                self._converted_key(k, {})
-            except Misfit as e:
-                yield e
-            yield from self._value_misfit(k, v)
+    def key_of_text(self, key: Any) -> Any:
+        """Gives the value whose JSON text is a key.
 
-    def _value_misfit(self, key: Any, item: Any) -> Iterator[Misfit]:
-        if not self._omits_misfits:
-            yield from (misfit.in_map(key) for misfit in misfit_in(self._value, item))
-
-    def _pairs(self, value: Any) -> Iterable[tuple[Any, Any]]:
-        """Gives a map's items, those of ``{"$map": [[key, value], …]}`` included."""
-        pairs = value.get("$map") if len(value) == 1 and self._key.hint is not str else None
-        if type(pairs) is list and all(type(p) is list and len(p) == 2 for p in pairs):
-            return [(k, v) for k, v in pairs]
-        return value.items()  # type: ignore[no-any-return]
-
-    def _converted_key(self, key: Any, tried: Tried) -> Any:
-        if type(key) is str and self._key.hint in (int, float):
-            plain = key_from_json(key)
-            key = key if plain is NOT_NATIVE else plain  # text is never a number by itself
-        try:
-            return self._key.convert(key, tried)
-        except Misfit as e:
-            plain = key_from_json(key) if type(key) is str else NOT_NATIVE
-            if plain is not NOT_NATIVE:
-                with contextlib.suppress(Misfit):
-                    return self._key.convert(plain, tried)
-            e.what += f" in the key {key[:64]!r}" if type(key) is str else " in a key"
-            raise
-
-    def _made(self, value: Any, made: dict[Any, Any]) -> Any:
-        if self._kind is collections.defaultdict:
-            factory = getattr(value, "default_factory", None) or _factory(self._value)
-            return collections.defaultdict(factory, made)
-        return MAPS[self._kind](made)
+        Raises:
+            Misfit: there is none.
+        """
+        plain = key_from_json(key) if type(key) is str else NOTHING
+        if plain is NOTHING:
+            raise got(self.key.name, key)
+        return plain
 
     @override
     def schema(self, defs: Definitions) -> Schema:
         schema: Schema = {"type": "object"}
-        if not _is_scalar(self._key):
+        if not _is_scalar(self.key):
             return schema  # keys that are no scalars travel as {"$map": [[key, value], …]}
-        keys = self._key.schema(defs)
+        keys = self.key.schema(defs)
         if keys.pop("type", None) == "string" and keys:
             schema["propertyNames"] = keys
-        if values := self._value.schema(defs):
+        if values := self.value.schema(defs):
             schema["additionalProperties"] = values
         return schema
 
@@ -361,14 +266,14 @@ def _factory(value: Node) -> Callable[[], Any] | None:
     return kind if kind in (int, float, str, bool, list, dict, set, tuple) else None
 
 
-class Range(Node):
+class Range(Leaf):
     """``range``, which travels as the list of its numbers."""
 
     hint = range
     name = "range"
 
     @override
-    def convert(self, value: Any, tried: Tried) -> Any:
+    def convert(self, value: Any, spent: Spent) -> Any:
         if isinstance(value, range):
             return value
         try:
@@ -385,14 +290,14 @@ class Range(Node):
         return {"type": "array", "items": {"type": "integer"}}
 
 
-class PlainArray(Node):
+class PlainArray(Leaf):
     """``array.array``, which travels with its type code; a list gets one that holds it."""
 
     hint = array.array
     name = "array"
 
     @override
-    def convert(self, value: Any, tried: Tried) -> Any:
+    def convert(self, value: Any, spent: Spent) -> Any:
         if isinstance(value, array.array):
             return value
         for code, kind in (("q", int), ("d", float)):

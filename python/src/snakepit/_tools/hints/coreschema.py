@@ -18,6 +18,7 @@ _CHILDREN: Final = (
     "values_schema",
     "extras_schema",
     "return_schema",
+    "arguments_schema",
     "lax_schema",
     "strict_schema",
     "json_schema",
@@ -94,21 +95,16 @@ def has_own_core_schema(kind: Any) -> bool:
     return hasattr(kind, name) and next(owners, None) is not File
 
 
-def is_file_check(schema: Core) -> bool:
-    """Reports whether a schema is the check of the instance in File's core schema."""
-    kind = schema["cls"] if schema["type"] == "is-instance" else None
-    return isinstance(kind, type) and issubclass(kind, File) and not has_own_core_schema(kind)
-
-
-def is_files_own(schema: Core) -> bool:
-    """Reports whether a schema is a part of File's, whose functions are no code of the author."""
-    is_reader = schema["type"] == "function-before" and "serialization" not in schema
-    return is_file_check(schema["schema"] if is_reader else schema)
+def is_encoding(holder: Core) -> bool:
+    """Reports whether a validator or a serializer is that of Base64Bytes or its like."""
+    function = holder.get("function")
+    function = function["function"] if isinstance(function, dict) else function  # a validator's
+    return type(getattr(function, "__self__", None)).__name__ == "EncodedBytes"
 
 
 def is_pydantics(kind: Any) -> bool:
     """Reports whether a class is a model or a dataclass of pydantic."""
-    return hasattr(kind, "__pydantic_serializer__")
+    return hasattr(kind, "__pydantic_decorators__") and hasattr(kind, "__pydantic_serializer__")
 
 
 def is_root_model(kind: Any) -> bool:

@@ -20,7 +20,7 @@ def has_factory(root: Node) -> bool:
     for node in reachable(root, through_validators=True):
         if isinstance(node, Record) and any(f not in _CONSTANT for f in _factories_of(node)):
             return True
-        if isinstance(node, Validated) and node.makes_instance and _in_schema_of(node.hint):
+        if isinstance(node, Validated) and not node.is_annotated and _in_schema_of(node.hint):
             return True
     return False
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, get_origin
 import msgspec
 from typing_extensions import override
 
-from snakepit._tools.hints.node import Definitions, Misfit, Node, Schema, Tried, got
+from snakepit._tools.hints.node import Definitions, Leaf, Misfit, Schema, Spent, got
 from snakepit._tools.hints.scalars import NON_FINITE
 from snakepit._values.libraries import imported
 
@@ -43,7 +43,7 @@ def library(kind: Any) -> Any:
     return None
 
 
-class Frame(Node):
+class Frame(Leaf):
     """A data frame or a series."""
 
     def __init__(self, hint: Any) -> None:
@@ -55,7 +55,7 @@ class Frame(Node):
         self._is_pandas = self._library.__name__ == "pandas"
 
     @override
-    def convert(self, value: Any, tried: Tried) -> Any:
+    def convert(self, value: Any, spent: Spent) -> Any:
         if isinstance(value, self.kind):
             return value
         read = read_frame if self._is_frame else read_series

@@ -14,7 +14,7 @@ from typing_extensions import override
 
 from snakepit._tools.hints.allowance import Allowance
 from snakepit._tools.hints.arrays import cast
-from snakepit._tools.hints.node import Definitions, Misfit, Node, Schema, Tried
+from snakepit._tools.hints.node import Definitions, Leaf, Misfit, Schema, Spent
 from snakepit._tools.hints.scalars import KINDS
 from snakepit._tools.hints.tensors import array_of, first_item
 from snakepit._values import codes
@@ -48,7 +48,7 @@ def is_image(kind: type) -> bool:
     return kind is getattr(imported("PIL.Image"), "Image", None)
 
 
-class Image(Node):
+class Image(Leaf):
     """An image, made of a file's content or of its pixels. A text is never a path or an address."""
 
     name = "PIL.Image.Image"
@@ -62,14 +62,14 @@ class Image(Node):
         return isinstance(value, self.hint)
 
     @override
-    def convert(self, value: Any, tried: Tried) -> Any:
+    def convert(self, value: Any, spent: Spent) -> Any:
         if self.holds(value):
             return value
         content = _content_of(value)
         try:
             if content is None:
-                return self._from_pixels(*_pixels_of(value, tried))
-            return self._from_file(content, tried)
+                return self._from_pixels(*_pixels_of(value, spent))
+            return self._from_file(content, spent)
         except (Misfit, MemoryError):
             raise
         except self._pillow.UnidentifiedImageError:
@@ -83,14 +83,14 @@ class Image(Node):
         self._pillow.init()
         return [name for name in _FORMATS if name in self._pillow.OPEN]
 
-    def _from_file(self, content: bytes, tried: Tried) -> Any:
+    def _from_file(self, content: bytes, spent: Spent) -> Any:
         """Decodes at once, so that a damaged file fails its own call and not a whole batch."""
         image = self._pillow.open(io.BytesIO(content), formats=self._formats())
         most = self._pillow.MAX_IMAGE_PIXELS or math.inf
         if image.width * image.height > most:  # up to twice as many, Pillow only warns
             msg = f"the image has {image.width}x{image.height} pixels, more than {most}; {_LIMIT}"
             raise Misfit(msg)
-        _PIXELS.spend(image.width * image.height, 2 * most, tried)
+        _PIXELS.spend(image.width * image.height, 2 * most, spent)
         made = self._upright_colours(image)
         if getattr(image, "is_animated", False) and made is not image:
             from snakepit._tools.hints.animation import Animation  # noqa: PLC0415  needs Pillow
@@ -146,7 +146,7 @@ def _content_of(value: Any) -> bytes | None:
         raise Misfit(msg) from None
 
 
-def _pixels_of(value: Any, tried: Tried) -> tuple[str, tuple[int, ...], bytes]:
+def _pixels_of(value: Any, spent: Spent) -> tuple[str, tuple[int, ...], bytes]:
     """Gives the dtype, the shape and the elements of an array or of nested lists."""
     if isinstance(value, msgspec.msgpack.Ext) and value.code == codes.NDARRAY:  # without numpy
         return _ARRAY.decode(value.data)
@@ -156,7 +156,7 @@ def _pixels_of(value: Any, tried: Tried) -> tuple[str, tuple[int, ...], bytes]:
         raise Misfit(msg)
     np = importlib.import_module("numpy")
     has_byte_rows = isinstance(first_item(value), bytes)  # Go's [][]uint8
-    array = array_of("uint8" if has_byte_rows else None).convert(value, tried)
+    array = array_of("uint8" if has_byte_rows else None).convert(value, spent)
     is_grey = array.ndim == 2
     if array.size and (array.dtype.str, math.prod(array.shape[2:])) not in _MODES:
         if array.dtype.kind in "iu":

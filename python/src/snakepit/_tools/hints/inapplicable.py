@@ -20,29 +20,24 @@ from snakepit._tools.hints.rules import Rule, of_fields
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from snakepit._tools.hints.coreschema import Core
     from snakepit._tools.hints.node import Node
 
 _TESTS_FINITE: Final = "forbid_inf_nan_check"
 _BOUNDS: Final = ("gt", "ge", "lt", "le", "multiple_of")
 
 
-def validator_of(adapter: Any, base: Node, *, raw: bool) -> Any:
-    """Gives what validates for a TypeAdapter, without that TypeError.
+def guarded(schema: Core, base: Node, *, raw: bool) -> Core:
+    """Gives the schema of an Annotated hint, without that TypeError.
 
     Args:
-        adapter: the TypeAdapter.
+        schema: pydantic's schema.
         base: the type without its constraints.
         raw: validators get the value as it was sent, and may pass it on without a type check.
     """
     may_pass = functools.partial(Applicability(base).passes_pydantic, raw=raw)
-    schema = _guarded_schema(adapter.core_schema, may_pass)
-    if schema is adapter.core_schema:
-        return adapter
-    core = sys.modules["pydantic_core"]
-    try:
-        return core.SchemaValidator(schema)
-    except core.SchemaError:  # the adapter has needed Python's engine for a pattern
-        return core.SchemaValidator(schema, {"regex_engine": "python-re"})
+    made: Core = _guarded_schema(schema, may_pass)
+    return made
 
 
 def _type_error(text: str) -> Exception:

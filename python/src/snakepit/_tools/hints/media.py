@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any
 from typing_extensions import override
 
 from snakepit._tools.hints import images, sparse, tensors
-from snakepit._tools.hints.node import Node
+from snakepit._tools.hints.node import Leaf, Node
 from snakepit._tools.hints.scalars import KINDS, Scalar
 
 if TYPE_CHECKING:
-    from snakepit._tools.hints.node import Definitions, Schema, Tried
+    from snakepit._tools.hints.node import Definitions, Schema, Spent
 
 
 def node_of(hint: Any, kind: type) -> Node | None:
@@ -26,7 +26,7 @@ def node_of(hint: Any, kind: type) -> Node | None:
     return sparse.Sparse(hint, kind) if sparse.is_sparse_class(kind) else None
 
 
-class MemoryFile(Node):
+class MemoryFile(Leaf):
     """A BytesIO, which travels as its bytes."""
 
     hint = io.BytesIO
@@ -40,8 +40,8 @@ class MemoryFile(Node):
         return isinstance(value, io.BytesIO)
 
     @override
-    def convert(self, value: Any, tried: Tried) -> Any:
-        return value if self.holds(value) else io.BytesIO(self._bytes.convert(value, tried))
+    def convert(self, value: Any, spent: Spent) -> Any:
+        return value if self.holds(value) else io.BytesIO(self._bytes.convert(value, spent))
 
     @override
     def schema(self, defs: Definitions) -> Schema:

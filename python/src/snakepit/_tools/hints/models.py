@@ -3,51 +3,36 @@
 from __future__ import annotations
 
 import contextlib
-import datetime as dt
 import functools
-import operator
 import sys
 from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
+import typing_extensions
 from typing_extensions import override
 
-from snakepit._tools.hints.clashes import Clashes
+from snakepit._tools.hints.classes import Made
 from snakepit._tools.hints.copies import copier_of, is_hashed_by_identity
 from snakepit._tools.hints.coreschema import (
     Core,
     has_own_core_schema,
     has_own_dump,
-    inside,
     is_root_model,
+    with_children,
 )
-from snakepit._tools.hints.decoders import Decoders
 from snakepit._tools.hints.dumpschema import dump_schema
-from snakepit._tools.hints.inapplicable import validator_of
-from snakepit._tools.hints.instancefields import InstanceFields, has_made, replaces_check
-from snakepit._tools.hints.instanceschema import argument_schema, described
-from snakepit._tools.hints.intarrays import IntLists
-from snakepit._tools.hints.jsontags import tag_advice
-from snakepit._tools.hints.node import (
-    Convert,
-    Definitions,
-    HintError,
-    Misfit,
-    Node,
-    Schema,
-    Tried,
-    reachable,
-    type_name,
+from snakepit._tools.hints.inapplicable import guarded
+from snakepit._tools.hints.instanceschema import (
+    argument_schema,
+    closed_classes,
+    described,
+    has_made,
+    replaces_check,
 )
-from snakepit._tools.hints.preparation import Preparation
-from snakepit._tools.hints.scalars import KINDS, Anything, Scalar
-from snakepit._tools.hints.strictfields import has_strict_part, strictness, with_numbers_as_sent
+from snakepit._tools.hints.node import Definitions, HintError, Node, Schema, reachable, type_name
 from snakepit._tools.hints.tensors import with_dtype
-from snakepit._tools.hints.unknownkeys import KeysInModel, closed_classes
-from snakepit._tools.hints.unquoting import copied
-from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping
+    from collections.abc import Callable, Iterable, Mapping
 
 
 def is_model(kind: Any) -> bool:
@@ -78,15 +63,13 @@ class Validated(Node):
     """A model, or a type with constraints that only pydantic knows."""
 
     user_code = True
-    _passes_config = False
 
-    def __init__(self, hint: Any, base: Node | None = None, *, raw: bool = False) -> None:
+    def __init__(self, hint: Any, base: Node | None = None) -> None:
         """Makes it.
 
         Args:
             hint: the hint.
-            base: the type without its constraints; it converts the value before pydantic gets it.
-            raw: pydantic gets the value as it was sent.
+            base: the type without its constraints.
 
         Raises:
             HintError: pydantic doesn't know the hint.
@@ -99,19 +82,17 @@ class Validated(Node):
         self.is_annotated = base is not None
         self.serializes = base is None or any(map(is_serializer, get_args(hint)[1:]))
         """pydantic makes the results, since the class is its own or the hint has a serializer."""
-        self.rechecked = base is not None
-        self.makes_instance = base is None
         self._base = base
-        self._raw = raw
-        self._strict = base is not None and bool(strictness(get_args(hint)[1:]))
-        self.reads_text = base is not None and _reads_text(get_args(hint)[1:])
+        metadata = get_args(hint)[1:] if base is not None else ()
+        self._raw = any(map(takes_raw, metadata))
+        self._strict = is_strict_in(metadata)
+        self.is_marked = any(map(decides_type, metadata))
+        """A marker gets the value as it was sent, if the type itself can't convert it."""
+        # A marker class for a foreign type mostly parses the text itself.
+        has_class = any(isinstance(m, type) and decides_type(m) for m in metadata)
+        self.parses_itself = has_class and isinstance(base, Made)
+        self.reads_text = _reads_text(metadata)
         self._adapter = _adapter(hint)
-        self._validator = self._adapter
-        if base is not None:
-            self._validator = validator_of(self._adapter, base, raw=raw)
-        accepted = read_signature(self._adapter.validate_python).parameters
-        # Results have the names of fields, also of those with an alias.
-        self._options = dict.fromkeys({"by_name", "by_alias"} & accepted.keys(), True)
         self._fields: dict[str, Node] = {}
         self._infos: Mapping[str, Any] = {}  # pydantic's FieldInfo, by the field's name
         has_fields = hasattr(self.kind, "__pydantic_fields__") and not is_root_model(self.kind)
@@ -119,9 +100,6 @@ class Validated(Node):
         self.drops_keys = has_fields and not self.may_rename
         config = config_of(self.kind)
         self.decides_on_keys = self.may_rename or bool(config.keys() & {"extra", "alias_generator"})
-        if config.get("strict") and not hasattr(self.kind, "model_fields"):
-            # pydantic would take only an instance of a dataclass. The SDK checks the fields.
-            self._options["strict"] = False
 
     def read_fields(self, read: Callable[[Any], Node]) -> None:
         """Reads the hints of a model's fields."""
@@ -152,17 +130,7 @@ class Validated(Node):
 
     @override
     def field_keys(self) -> Iterable[object]:
-        return self._keys
-
-    @override
-    def reads_key(self, key: object) -> bool:
-        return key in self._keys or key in self._path_starts
-
-    @override
-    def missing_in(self, value: dict[Any, Any]) -> int:
-        required = ((name, f) for name, f in self._infos.items() if f.is_required())
-        keys = ([name, *(path[0] for path in paths_of(f))] for name, f in required)
-        return sum(map(value.keys().isdisjoint, keys))
+        return {*self._keys, *(path[0] for f in self._infos.values() for path in paths_of(f))}
 
     @override
     def reads_text_at(self, key: object) -> bool:
@@ -191,175 +159,25 @@ class Validated(Node):
             keys |= {path[0]: name for path in paths_of(field) if len(path) == 1}
         return keys
 
-    @functools.cached_property
-    def _path_starts(self) -> set[object]:
-        return {path[0] for field in self._infos.values() for path in paths_of(field)}
-
     @override
     def alternatives(self) -> Iterable[Node]:
         if self._base is not None:
             return (self._base,)
         return self._fields.values() if is_root_model(self.kind) else ()
 
-    @override
-    def convert(self, value: Any, tried: Tried) -> Any:
-        if self.holds(value):
-            return value
-        try:
-            if self._keys_inside.is_needed:
-                self._keys_inside.refuse_unknown(value)
-            prepared = self._int_lists.exact(self._for_pydantic(value, tried))
-            value = self._instance_fields.made(prepared, tried)
-        except Misfit as e:
-            raise e.then(self._misfits_beside, e.path, value) from None
-        failure = sys.modules["pydantic"].ValidationError
-        untouched = _with_own_containers(value) if self._may_spoil_retry else value
-        options: Mapping[str, Any] = self._options
-        if self._clashes is not None:
-            options = self._options | self._clashes.options_for(self, value)
-        try:
-            return self._validator.validate_python(value, **options)
-        except failure as e:
-            zoned = _with_zones(untouched, e)
-            if zoned is None:
-                raise misfit_of(e, value) from None
-        try:
-            return self._validator.validate_python(zoned, **options)
-        except failure as e:
-            raise misfit_of(e, value) from None
+    def converting_base(self) -> Node | None:
+        """Gives the type of an Annotated hint, if the SDK converts a value before pydantic sees it.
 
-    def _misfits_beside(self, path: str, value: Any) -> Iterator[Misfit]:
-        """Checks a model's other fields, after one has failed before pydantic saw the model."""
-        if self._base is not None or type(value) is not dict or not self.drops_keys:
-            return
-        prepared: dict[Any, Any] = {}
-        wrong = set()
-        for key, item in value.items():
-            if f"{path}.".startswith((f".{key}.", f".{key}[")):
-                wrong.add(key)
-                continue
-            try:
-                exact = self._int_lists.exact(self._with_bytes({key: item}, {}))
-                prepared |= self._instance_fields.made(exact, {})
-            except Misfit as e:
-                wrong.add(key)
-                yield e
-        yield from self._misfits_without({self._field_at(key) for key in wrong}, prepared)
-
-    def _misfits_without(self, fields: set[str], value: dict[Any, Any]) -> Iterator[Misfit]:
-        try:
-            self._validator.validate_python(value, **self._options)
-        except sys.modules["pydantic"].ValidationError as e:
-            for error in e.errors(include_url=False, include_context=False, include_input=False):
-                if error["loc"] and self._field_at(error["loc"][0]) not in fields:
-                    yield _one_misfit(error, value)
-
-    @functools.cached_property
-    def _instance_fields(self) -> InstanceFields:
-        return InstanceFields(self)
-
-    @functools.cached_property
-    def _keys_inside(self) -> KeysInModel:
-        return KeysInModel(self if self._base is None or self._raw else Anything())
-
-    @functools.cached_property
-    def _int_lists(self) -> IntLists:
-        return IntLists(self)
-
-    @functools.cached_property
-    def _clashes(self) -> Clashes | None:
-        try:
-            found = Clashes(core_schema_of(self.hint))
-        except sys.modules["pydantic"].PydanticUserError:  # the check itself reports it
+        It doesn't if pydantic reads the value as it was sent, or would run a validator again.
+        """
+        if self._base is None or self._raw or self._strict or has_validators(self._base):
             return None
-        return found if found.exist and "by_name" in self._options else None
+        return self._base
 
-    @functools.cached_property
-    def _may_spoil_retry(self) -> bool:
-        """The hint has a time, and a validator that can change the value in place."""
-        try:
-            types = {part["type"] for part in inside(core_schema_of(self.hint))}
-        except sys.modules["pydantic"].PydanticUserError:  # the check itself reports it
-            return False
-        return "datetime" in types and any(kind.startswith("function-") for kind in types)
-
-    def _for_pydantic(self, value: Any, tried: Tried) -> Any:
-        """Converts a class's fields, or a value by its type, as far as its constraints allow."""
-        return self.unvalidated(value, tried, lambda base, *given: base.convert(*given))
-
-    @override
-    def unvalidated(self, value: Any, tried: Tried, convert: Convert) -> Any:
-        if self._base is None and is_root_model(self.kind) and "root" in self._strict_fields:
-            return self._with_bytes({"root": value}, tried, in_root=True)["root"]
-        if self._base is None:
-            return self._with_bytes(value, tried) if type(value) is dict else value
-        if self._raw and (self.reads_text or not self._has_strict_part):
-            return value
-        made = convert(self._base, value, tried)
-        return with_numbers_as_sent(value, made) if self._strict else made
-
-    def _with_bytes(
-        self, value: dict[Any, Any], tried: Tried, *, in_root: bool = False
-    ) -> dict[Any, Any]:
-        """Converts the fields whose JSON form pydantic reads as something else, or refuses."""
-        given = dict(value)
-        for key, preparation in self._misread.items():
-            if key not in given or self._decoders[self._keys[key]].read(given[key]):
-                continue
-            try:
-                given[key] = preparation.convert(given[key], tried)
-            except Misfit as e:
-                raise (e if in_root else e.in_field(str(key))) from None
-            if self._keys[key] in self._strict_fields:
-                given[key] = with_numbers_as_sent(value[key], given[key])
-        return given
-
-    @functools.cached_property
-    def _has_strict_part(self) -> bool:
-        try:
-            return has_strict_part(core_schema_of(self.hint))
-        except sys.modules["pydantic"].PydanticUserError:  # the check itself reports it
-            return False
-
-    @functools.cached_property
-    def _strict_fields(self) -> set[str]:
-        """The fields that are strict, or have a strict part, and that no validator reads first."""
-        found = set()
-        for name, node in self._fields.items() if self._has_strict_part else ():
-            said = strictness(self._infos[name].metadata)
-            is_strict = config_of(self.kind).get("strict") if said is None else said
-            parts = (
-                n for n in reachable(node, through_validators=True) if isinstance(n, Validated)
-            )
-            if is_strict or any(part._has_strict_part for part in parts):  # noqa: SLF001  of this class
-                found.add(name)
-        return {name for name in found if not self.reads_raw_at(name)}
-
-    @functools.cached_property
-    def _misread(self) -> dict[object, Preparation]:
-        misread = {
-            name: Preparation(self._fields[name], passes_config=self._passes_config)
-            for name in filter(self._is_misread, self._fields)
-        }
-        return {key: misread[name] for key, name in self._keys.items() if name in misread}
-
-    @functools.cached_property
-    def _decoders(self) -> dict[str, Decoders]:
-        takes_hex = config_of(self.kind).get("val_json_bytes") == "hex"
-        return {
-            name: Decoders(self.kind, name, field.metadata, takes_hex=takes_hex)
-            for name, field in self._infos.items()
-        }
-
-    def _is_misread(self, name: str) -> bool:
-        """Reports whether a field holds a type whose JSON form pydantic doesn't decode."""
-        parts = reachable(self._fields[name], through_validators=True)
-        is_binary = any(part.hint in (bytes, bytearray, complex) for part in parts)
-        return (is_binary or name in self._strict_fields) and not self._is_encoded(name)
-
-    def _is_encoded(self, name: str) -> bool:
-        field = self._infos[name]
-        return any(map(_decodes, (field.annotation, *field.metadata)))
+    def core_schema(self) -> Core:
+        """Gives the schema by which pydantic validates and serializes the hint."""
+        schema = core_schema_of(self.hint)
+        return schema if self._base is None else guarded(schema, self._base, raw=self._raw)
 
     @override
     def impossible(self, seen: set[int]) -> Node | None:
@@ -418,9 +236,35 @@ def paths_of(field: Any) -> list[list[Any]]:
     return [getattr(choice, "path", [choice]) for choice in choices]
 
 
-def _decodes(hint: Any) -> bool:
-    """Reports whether a hint has a part such as Base64Bytes, which must be decoded only once."""
-    return type(hint).__name__ == "EncodedBytes" or any(map(_decodes, get_args(hint)))
+def has_validators(node: Node) -> bool:
+    """Reports whether pydantic's check of a value that node has made would repeat a validator."""
+    left, seen = [node], set()
+    while left:
+        node = left.pop()
+        is_typed_dict = typing_extensions.is_typeddict(getattr(node, "kind", None))
+        if isinstance(node, Validated) and (node.is_annotated or is_typed_dict):
+            return True
+        # pydantic takes an instance without a look at its fields.
+        is_instance = (node.drops_keys or node.may_rename) and node.name != "array"
+        if id(node) not in seen and (is_typed_dict or not is_instance):
+            seen.add(id(node))
+            left += node.parts()
+    return False
+
+
+def is_strict_in(metadata: Iterable[Any]) -> bool:
+    """Reports whether the parts of an Annotated hint or a Field ask for the strict mode."""
+    parts = (part for item in metadata for part in (item, *getattr(item, "metadata", ())))
+    said = [part.strict for part in parts if type(getattr(part, "strict", None)) is bool]
+    return bool(said and said[-1])
+
+
+def decides_type(item: object) -> bool:
+    """Reports whether a part of Annotated may take values that the hint's type refuses."""
+    kind = item if isinstance(item, type) else type(item)
+    if kind.__module__.partition(".")[0] in ("pydantic", "snakepit"):
+        return kind.__name__ in ("SkipValidation", "GetPydanticSchema", "ValidateAs")
+    return hasattr(kind, "__get_pydantic_core_schema__")
 
 
 def is_left_to_right(metadata: Iterable[Any]) -> bool:
@@ -447,7 +291,17 @@ def core_schema_of(hint: Any) -> Core:
     """Gives pydantic's core schema, also for a model that it builds only at its first use."""
     if not getattr(hint, "__pydantic_complete__", True) and hasattr(hint, "model_rebuild"):
         hint.model_rebuild(raise_errors=False)
-    return dict(_adapter(hint).core_schema)
+    adapter = _adapter(hint)
+    schema = dict(adapter.core_schema)
+    return _with_pythons_patterns(schema) if adapter._config is _CONFIGS[-1] else schema  # noqa: SLF001
+
+
+def _with_pythons_patterns(schema: Core) -> Core:
+    """Writes the adapter's regex_engine into its schema, which is compiled without that adapter."""
+    if schema["type"] == "model":
+        return schema
+    made = with_children(schema, _with_pythons_patterns)
+    return made | {"regex_engine": "python-re"} if "pattern" in schema else made
 
 
 class CheckedAgain(Node):
@@ -455,27 +309,19 @@ class CheckedAgain(Node):
 
     def __init__(self, node: Node) -> None:
         self.hint, self.name, self.described = node.hint, node.name, node.described
-        self._node = node
+        self.inner = node
 
     @override
     def alternatives(self) -> Iterable[Node]:
-        return (self._node,)
+        return (self.inner,)
 
     @override
     def parts(self) -> Iterable[Node]:
-        return (self._node,)
-
-    @override
-    def convert(self, value: Any, tried: Tried) -> Any:
-        node = self._node
-        node.convert(copied(value), tried)
-        if isinstance(node, Validated) and not any(map(_has_validator, get_args(node.hint)[:1])):
-            return node._for_pydantic(value, tried)  # noqa: SLF001  of this module
-        return value
+        return (self.inner,)
 
     @override
     def schema(self, defs: Definitions) -> Schema:
-        return self._node.schema(defs)
+        return self.inner.schema(defs)
 
 
 def checked_again(node: Node) -> Node:
@@ -541,68 +387,3 @@ def is_serializer(item: object) -> bool:
     if kind.__module__.partition(".")[0] != "pydantic":
         return hasattr(kind, "__get_pydantic_core_schema__")
     return "Serialize" in kind.__name__ or kind.__name__.startswith(("Encoded", "GetPydantic"))
-
-
-_OF_TYPE: Final = ("_type", "_parsing", "literal_error", "enum", "is_instance_of")
-"""The ends of pydantic's names for the errors of a value that has another type."""
-
-
-def misfit_of(e: Any, value: Any) -> Misfit:
-    first, *more = e.errors(include_url=False, include_context=False, include_input=False)
-    misfit = _one_misfit(first, value)
-    misfit.count = f", and {len(more)} more" if more else ""
-    misfit.of_type = all(error["type"].endswith(_OF_TYPE) for error in (first, *more))
-    return misfit.then(lambda: (_one_misfit(error, value) for error in more))
-
-
-def _one_misfit(error: Any, value: Any) -> Misfit:
-    misfit = Misfit(error["msg"][:500])
-    place = _place(error["loc"], value, missing=error["type"] == "missing")
-    if error["type"] in ("dict_type", "model_type"):
-        misfit.advice = tag_advice(functools.reduce(operator.getitem, place, value))
-    for part in reversed(place):
-        misfit = misfit.in_item(part) if isinstance(part, int) else misfit.in_field(str(part))
-    return misfit
-
-
-def _with_zones(value: Any, error: Any) -> Any:
-    """Reads the times with a zone's name, which results have and pydantic refuses. None if none."""
-    errors = error.errors(include_url=False, include_context=False)
-    of_times = [found for found in errors if found["type"].startswith("datetime_")]
-    root = [_with_own_containers(value) if of_times else value]
-    is_changed = False
-    for found in of_times:
-        text = found["input"]
-        if type(text) is not str or not text.endswith("]"):
-            continue
-        *outer, key = [0, *_place(found["loc"], value, missing=False)]
-        holder = functools.reduce(operator.getitem, outer, root)
-        with contextlib.suppress(Misfit, TypeError):  # it's no time, or a tuple holds it
-            if holder[key] is text:
-                holder[key] = Scalar(dt.datetime, KINDS[dt.datetime]).convert(text, {})
-                is_changed = True
-    return root[0] if is_changed else None
-
-
-def _with_own_containers(value: Any) -> Any:
-    if type(value) is dict:
-        return {key: _with_own_containers(item) for key, item in value.items()}
-    return list(map(_with_own_containers, value)) if type(value) is list else value
-
-
-def _place(loc: tuple[Any, ...], value: Any, *, missing: bool) -> list[Any]:
-    """Finds the path in the value; pydantic's has the names of a union's types among its parts."""
-    path = []
-    for i, part in enumerate(loc):
-        if _holds(value, part):
-            value = value[part]
-        elif not missing or i < len(loc) - 1:
-            continue
-        path.append(part)
-    return path
-
-
-def _holds(value: Any, part: Any) -> bool:
-    if isinstance(value, dict):
-        return part in value
-    return isinstance(value, list | tuple) and isinstance(part, int) and part < len(value)

@@ -1,8 +1,7 @@
-"""What every kind of type hint does: convert values, and describe itself as JSON Schema."""
+"""The tree that a type hint is read into. It describes the hint, and a compiler reads it."""
 
 from __future__ import annotations
 
-import functools
 import json
 import re
 from abc import ABC, abstractmethod
@@ -16,15 +15,12 @@ from snakepit._values.codec import JSON
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-NOT_NATIVE: Final = object()
-"""Stands for a hint that msgspec can't check, or checks only in part."""
+NOTHING: Final = object()
+"""Stands where there is no value, since None may be one."""
 
 Schema: TypeAlias = dict[str, Any]
-Tried: TypeAlias = "dict[tuple[int, int], tuple[object, Misfit]]"
-"""What unions have tried without success, by union and value.
-
-It keeps the time for nested unions from doubling with each level.
-"""
+Spent: TypeAlias = dict[object, int]
+"""How much of each Allowance one argument has used."""
 
 
 class HintError(Exception):
@@ -42,31 +38,10 @@ class Misfit(Exception):  # noqa: N818  the caller sees an InvalidArgumentsError
         self.keys: list[str] = []
         self.advice = ""
         """Follows the path in the message, if the value is an argument."""
-        self.of_type = False
-        """pydantic has refused the value for its type alone, not for a bound or in a validator."""
-        self.count = ""
-        """Follows what in the message, and says how many more faults pydantic has found."""
-        self._later: tuple[tuple[int, int, Callable[[], Iterable[Misfit]]], ...] = ()
-        """How each container goes on, with the lengths that path and keys had at that container."""
-
-    def then(self, find: Callable[..., Iterable[Misfit]], *arguments: Any) -> Misfit:
-        """Notes how to find the other misfits of the container at which the path now begins.
-
-        The search runs only in with_others, since a union may yet find an option that fits.
-        """
-        self._later += ((len(self.path), len(self.keys), functools.partial(find, *arguments)),)
-        return self
-
-    def with_others(self) -> Iterator[Misfit]:
-        """Gives this misfit, and then checks the rest of the value for more."""
-        path, keys = self.path, self.keys
-        yield self.copy()
-        for path_length, key_count, find in self._later:
-            for first in find():
-                for other in first.with_others():
-                    other.path = path[: len(path) - path_length] + other.path
-                    other.keys[:0] = keys[: len(keys) - key_count]
-                    yield other
+        self.steps: list[tuple[Node | None, Any, Any]] = []
+        """The hint, the container and the key of each step on the path, as inside has them."""
+        self.culprit: tuple[str, Any] | None = None
+        """The name and the value of a field whose path isn't known yet."""
 
     def in_item(self, index: int) -> Misfit:
         """Says that the value is an item of a list."""
@@ -82,6 +57,18 @@ class Misfit(Exception):  # noqa: N818  the caller sees an InvalidArgumentsError
             self.keys.insert(0, short(key))
         return self._inside("[...]")
 
+    def inside(self, steps: list[tuple[Node | None, Any, Any]]) -> Misfit:
+        """Puts steps before the path. Each is a container's hint, the container, and a key."""
+        for holder, _, key in reversed(steps):
+            if holder is not None and holder.is_map:
+                self.in_map(key)
+            elif type(key) is int:
+                self.in_item(key)
+            else:
+                self.in_field(str(key))
+        self.steps[:0] = steps
+        return self
+
     def _inside(self, part: str) -> Misfit:
         self.path = part + self.path
         self.depth += 1
@@ -93,15 +80,12 @@ class Misfit(Exception):  # noqa: N818  the caller sees an InvalidArgumentsError
         made.depth = self.depth
         made.keys = list(self.keys)
         made.advice = self.advice
-        made.of_type = self.of_type
-        made.count = self.count
-        made._later = self._later
         return made
 
-    def text(self, *, counted: bool = True) -> str:
+    def text(self) -> str:
         """Gives the message without the path."""
         keys = f" under the key {' and '.join(self.keys)}" if self.keys else ""
-        return self.what + (self.count if counted else "") + keys
+        return self.what + keys
 
 
 def short(value: object) -> str:
@@ -193,57 +177,32 @@ class Definitions:
         return text if len(text) <= _MAX_SCHEMA else ""
 
 
-Convert: TypeAlias = "Callable[[Node, Any, Tried], Any]"
-
-
 class Node(ABC):
     """One type hint, or a part of one."""
 
     hint: Any
     name: str
     """As msgspec's messages name the type."""
-    exact: bool = False
-    """msgspec gives the same result as convert, or refuses the value. Parts have their own flag."""
+    is_map: bool = False
+    """The keys of a value are the caller's data, so no path has them."""
     fixed: bool = False
     """A tuple with a hint for each item."""
-    bounded: bool = False
-    """Values are limited by more than their type."""
-    crashes: bool = False
-    """The hint is both fixed and bounded, which may crash msgspec 0.23 and the process."""
     described: bool = False
     """The hint has a description that the tool's author wrote into it."""
     user_code: bool = False
-    """convert may run code of the tool's author, such as a validator. Parts have their own flag."""
+    """The check may run the author's code, such as a validator. Parts have their own flag."""
     reads_text: bool = False
     """The hint's code reads the value as it was sent, so a quoted number stays text."""
-    casts: bool = False
-    """The hint is an array's and names a dtype, to which convert casts."""
     drops_keys: bool = False
     """The hint is a class that takes only those keys of a map for which it has a field."""
     is_closed: bool = False
-    """The SDK refuses the other keys, which msgspec or pydantic would drop."""
+    """The SDK refuses the other keys, which pydantic would drop."""
     decides_on_keys: bool = False
     """The hint's config or validator says what happens to keys, also in plain classes inside it."""
     may_rename: bool = False
     """The hint is a class with a validator that sees the whole map, and so may read any key."""
-    rechecked: bool = False
-    """In a field of pydantic, the author's validators would run again on what convert has made."""
-    makes_instance: bool = False
-    """convert makes an instance of a class, which pydantic takes without a look at its fields."""
-    sample: Any = NOT_NATIVE
+    sample: Any = NOTHING
     """Some value of the type, against which bounds are tried."""
-
-    @abstractmethod
-    def convert(self, value: Any, tried: Tried) -> Any:
-        """Makes what the tool gets of a value.
-
-        Raises:
-            Misfit: it doesn't fit.
-        """
-
-    def unvalidated(self, value: Any, tried: Tried, convert: Convert) -> Any:  # noqa: ARG002
-        """Converts a value up to the validators of a rechecked hint, and its parts by convert."""
-        return value
 
     @abstractmethod
     def schema(self, defs: Definitions) -> Schema:
@@ -258,16 +217,8 @@ class Node(ABC):
         return None
 
     def field_keys(self) -> Iterable[object]:
-        """Gives the keys that fill the fields of a class that pydantic checks."""
+        """Gives the keys that fill the fields of a class."""
         return ()
-
-    def reads_key(self, key: object) -> bool:
-        """Reports whether a class declares a field for a map's key."""
-        return self.part_at(key) is not None
-
-    def missing_in(self, value: dict[Any, Any]) -> int:  # noqa: ARG002
-        """Counts the required fields for which a map has no key, if the hint may_rename."""
-        return 0
 
     def reads_text_at(self, key: object) -> bool:  # noqa: ARG002
         """Reports whether this hint's own code reads the field under a key as it was sent."""
@@ -281,27 +232,8 @@ class Node(ABC):
         """Gives the hints that check the whole value in this one's place, as a union's do."""
         return ()
 
-    def native(self) -> Any:
-        """Gives a hint that msgspec checks as completely as this one, or NOT_NATIVE."""
-        return self.hint if all(n.is_exact() for n in reachable(self)) else NOT_NATIVE
-
-    def is_exact(self) -> bool:
-        """Returns exact. A node overrides this if it knows only after its parts have been read."""
-        return self.exact
-
     def holds(self, value: object) -> bool:  # noqa: ARG002
-        """Reports whether a value is of this very type, so that a union needn't look further."""
-        return False
-
-    def coerces(self, value: object) -> bool:
-        """Reports whether only pydantic's lax mode would take a value, such as "007" for an int.
-
-        Its parts answer for themselves. A JSON form, such as the text of a date, is no coercion.
-        """
-        return self.drops_keys and not isinstance(value, dict) and not self.holds(value)
-
-    def loses(self, value: Any, made: Any) -> bool:  # noqa: ARG002
-        """Reports whether convert has cast a value with a loss, which another dtype may avoid."""
+        """Reports whether a value is of this very type."""
         return False
 
     def impossible(self, seen: set[int]) -> Node | None:
@@ -316,12 +248,23 @@ class Node(ABC):
         return None
 
 
-def misfit_in(node: Node, value: Any) -> Iterator[Misfit]:
-    """Gives a value's first misfit, if it has one."""
-    try:
-        node.convert(value, {})
-    except Misfit as e:
-        yield e
+class Leaf(Node):
+    """A hint without parts. It converts the values that the core hands back."""
+
+    casts: bool = False
+    """The hint is an array's and names a dtype, to which convert casts."""
+
+    @abstractmethod
+    def convert(self, value: Any, spent: Spent) -> Any:
+        """Makes what the tool gets of a value.
+
+        Raises:
+            Misfit: it doesn't fit.
+        """
+
+    def loses(self, value: Any, made: Any) -> bool:  # noqa: ARG002
+        """Reports whether convert has cast a value with a loss, which another dtype may avoid."""
+        return False
 
 
 def reachable(node: Node, *, through_validators: bool = False) -> Iterator[Node]:
@@ -345,28 +288,23 @@ def reaches_user_code(node: Node) -> bool:
     return any(n.user_code for n in reachable(node))
 
 
-def msgspec_takes(node: Node) -> bool:
-    """Reports whether msgspec accepts a node's hint."""
-    return not any(n.crashes for n in reachable(node)) and msgspec_knows(node.hint)
+def has_fields(node: Node) -> bool:
+    """Reports whether a hint has a class with fields at any depth."""
+    return any(n.drops_keys or n.may_rename for n in reachable(node, through_validators=True))
 
 
-def as_it_is(hint: Any, value: Any) -> Any:  # noqa: ARG001  msgspec gives both
-    """Is msgspec's decoding hook, and passes on the values of types that msgspec doesn't know.
-
-    In a native hint only ``object`` is such a type. In other hints, nodes have made the values.
-    """
-    return value
-
-
-def msgspec_knows(hint: Any) -> bool:
-    """Reports whether msgspec accepts a hint of which no part makes it crash."""
-    try:
-        msgspec.convert(None, hint, dec_hook=as_it_is)
-    except msgspec.ValidationError:
-        return True
-    except Exception:  # noqa: BLE001  hints may hold any object
-        return False
-    return True
+def options_of(node: Node, stops: Callable[[Node], bool] = lambda _: False) -> list[Node]:
+    """Opens unions, aliases and constraints, up to the hints of which stops is true."""
+    found: dict[int, Node] = {}
+    seen, left = set(), [node]
+    while left:
+        node = left.pop()
+        if id(node) not in seen:
+            seen.add(id(node))
+            inner = [] if stops(node) else list(node.alternatives())
+            left += reversed(inner)
+            found |= {} if inner else {id(node): node}
+    return list(found.values())
 
 
 def json_form(value: object) -> Any:

@@ -25,8 +25,6 @@ from snakepit._tools.hints import (
     containers,
     fields,
     frames,
-    initializers,
-    markers,
     media,
     models,
     records,
@@ -39,8 +37,6 @@ from snakepit._tools.hints.node import (
     HintError,
     Node,
     Schema,
-    Tried,
-    msgspec_knows,
     reachable,
 )
 from snakepit._tools.hints.scalars import KINDS, Anything, Scalar
@@ -70,10 +66,6 @@ class Alias(Node):
     @override
     def alternatives(self) -> tuple[Node, ...]:
         return (self.target,)
-
-    @override
-    def convert(self, value: Any, tried: Tried) -> Any:
-        return self.target.convert(value, tried)
 
     @override
     def schema(self, defs: Definitions) -> Schema:
@@ -263,7 +255,6 @@ class Reader:
     def _record(self, hint: Any) -> Node:
         others = fields.extra_items_of(get_origin(hint) or hint)
         record = records.Record(hint, is_closed=self._is_closed and others is MISSING)
-        record.needs_init = initializers.does_more(record.kind)
         self._remember(hint, record)
         notes = self._ignored.append, self.unchecked.append
         record.fields.extend(fields.read_fields(hint, self.read, self._local_names, *notes))
@@ -352,7 +343,7 @@ def _is_validator(part: object) -> bool:
 def _checks_another_value(part: object) -> bool:
     """Reports whether a part of Annotated has pydantic check another value than the type makes."""
     strips = bool(getattr(part, "strip_whitespace", None))
-    return strips or models.takes_raw(part) or markers.decides_type(part)
+    return strips or models.takes_raw(part) or models.decides_type(part)
 
 
 def _is_for_urls(constraint: object) -> bool:
@@ -378,10 +369,7 @@ def _with_url_constraints_inside(union: Any, metadata: list[Any]) -> Any:
 
 def _validated(inner: Any, metadata: list[Any], base: Node) -> Node:
     """Makes the node of an Annotated hint that pydantic checks."""
-    raw = any(map(models.takes_raw, metadata))
-    if not raw and any(map(markers.decides_type, metadata)):
-        return markers.Marked(Annotated[(inner, *metadata)], base)
-    return models.Validated(Annotated[(inner, *metadata)], base, raw=raw)
+    return models.Validated(Annotated[(inner, *metadata)], base)
 
 
 def _resolved(hint: Any, module: str | None) -> Any:
@@ -407,7 +395,7 @@ def _key(hint: Any) -> Any:
 def _literal(hint: Any) -> Node:
     options = [(v, v) for v in get_args(hint)]
     try:
-        return choices.Choice(hint, options, exact=msgspec_knows(hint))
+        return choices.Choice(hint, options)
     except errors.InvalidResultError as e:
         msg = f"a value of {hint!r} can't travel: {e.message}"
         raise HintError(msg) from None
@@ -416,6 +404,6 @@ def _literal(hint: Any) -> Node:
 def _enum(kind: Any) -> Node:
     options = [(member.value, member) for member in kind]
     try:
-        return choices.Choice(kind, options, exact=msgspec_knows(kind))
+        return choices.Choice(kind, options)
     except errors.InvalidResultError:
         return classes.Impossible(kind)

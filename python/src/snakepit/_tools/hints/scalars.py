@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import datetime as dt
 import decimal
 import uuid
@@ -12,12 +13,12 @@ from typing_extensions import override
 
 from snakepit import _values
 from snakepit._tools.hints.node import (
-    NOT_NATIVE,
+    NOTHING,
     Definitions,
+    Leaf,
     Misfit,
-    Node,
     Schema,
-    Tried,
+    Spent,
     got,
     misfit_of,
 )
@@ -30,7 +31,7 @@ if TYPE_CHECKING:
 NON_FINITE: Final = {"NaN": float("nan"), "Infinity": float("inf"), "-Infinity": float("-inf")}
 """Floats that JSON hasn't, as proto/VALUES.md writes them."""
 NUMBER_OR_TEXT: Final[Schema] = {"anyOf": [{"type": "number"}, {"enum": list(NON_FINITE)}]}
-_NO: Final = NOT_NATIVE
+_NO: Final = NOTHING
 
 
 class Kind(msgspec.Struct, frozen=True):
@@ -44,36 +45,42 @@ class Kind(msgspec.Struct, frozen=True):
     form: Callable[[Any], Any] = lambda _: _NO
     """Reads forms that msgspec doesn't; gives _NO for any other value."""
     native: bool = True
+    """msgspec knows the type."""
 
 
-class Scalar(Node):
+class Scalar(Leaf):
     """A type without parts."""
 
     def __init__(self, hint: Any, kind: Kind) -> None:
         self.hint = hint
         self.name = kind.name
         self.sample = kind.sample
-        self.exact = kind.native
         self._kind = kind
 
     @override
-    def convert(self, value: Any, tried: Tried) -> Any:
+    def convert(self, value: Any, spent: Spent) -> Any:
         if type(value) is self.hint:
             return value
         if self.hint in (int, float):  # their forms are frequent, and an exception takes long
             made = self._kind.form(value)
             if made is not _NO:
                 return made
+        if self.hint in (dt.datetime, dt.time):  # msgspec would round the digits that Python cuts
+            with contextlib.suppress(ValueError):
+                if (made := self._kind.form(value)) is not _NO:
+                    return made
         failure: msgspec.ValidationError | None = None
-        if self.exact:
+        if self._kind.native:
             try:
                 return msgspec.convert(value, self.hint)
             except msgspec.ValidationError as e:
                 failure = e
+            except UnicodeEncodeError:  # msgspec encodes a text before it finds that it wants none
+                raise Misfit("Unexpected text that isn't UTF-8") from None
         plain = without_numpy(value)
         try:
             made = self._kind.form(plain)
-            if made is _NO and plain is not value and self.exact:
+            if made is _NO and plain is not value and self._kind.native:
                 made = msgspec.convert(plain, self.hint)
         except (ValueError, ArithmeticError, msgspec.ValidationError):
             made = _NO
@@ -89,12 +96,6 @@ class Scalar(Node):
     @override
     def holds(self, value: object) -> bool:
         return type(value) is self.hint or (value is None and self.hint is type(None))
-
-    @override
-    def coerces(self, value: object) -> bool:
-        if self.hint in (int, float):
-            return isinstance(value, str | bool)
-        return self.hint in (bool, type(None)) and not self.holds(value)
 
 
 def without_numpy(value: Any) -> Any:
@@ -233,21 +234,16 @@ def key_from_json(text: str) -> Any:
         return _NO
 
 
-class Anything(Node):
+class Anything(Leaf):
     """``Any``, ``object``, and what says nothing about a value."""
 
-    exact = True
     name = "any"
 
     def __init__(self, hint: Any = Any) -> None:
         self.hint = hint
 
     @override
-    def native(self) -> Any:
-        return Any
-
-    @override
-    def convert(self, value: Any, tried: Tried) -> Any:
+    def convert(self, value: Any, spent: Spent) -> Any:
         return value
 
     @override

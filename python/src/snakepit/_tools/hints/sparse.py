@@ -8,7 +8,7 @@ from typing_extensions import override
 
 from snakepit._tools.hints.allowance import Allowance
 from snakepit._tools.hints.arrays import numpy
-from snakepit._tools.hints.node import Definitions, Misfit, Node, Schema, Tried, got, type_name
+from snakepit._tools.hints.node import Definitions, Leaf, Misfit, Schema, Spent, got, type_name
 from snakepit._tools.hints.tensors import array_of
 from snakepit._values.libraries import imported
 
@@ -30,7 +30,7 @@ def is_sparse_class(kind: type) -> bool:
     return is_of_scipy and name.endswith(("matrix", "array"))
 
 
-class Sparse(Node):
+class Sparse(Leaf):
     """A sparse matrix, made of its shape and its entries, or of a dense array."""
 
     def __init__(self, hint: Any, kind: type) -> None:
@@ -47,34 +47,34 @@ class Sparse(Node):
         return isinstance(value, self._kind)
 
     @override
-    def convert(self, value: Any, tried: Tried) -> Any:
+    def convert(self, value: Any, spent: Spent) -> Any:
         if self.holds(value):
             return value
         try:
-            entries = self._entries(value, tried)
-            _OVERHEAD.spend(self._overhead(entries), _MAX_OVERHEAD, tried)
+            entries = self._entries(value, spent)
+            _OVERHEAD.spend(self._overhead(entries), _MAX_OVERHEAD, spent)
             return entries.asformat(self._format)
         except (ValueError, TypeError, OverflowError, IndexError) as e:
             msg = f"Expected `{self.name}`: {str(e)[:200]}"
             raise Misfit(msg) from None
 
-    def _entries(self, value: Any, tried: Tried) -> Any:
+    def _entries(self, value: Any, spent: Spent) -> Any:
         """Makes the format COO, which checks each index and takes no memory for its shape."""
         if type(value) is dict and "$array" not in value:
-            return self._from_map(value, tried)
+            return self._from_map(value, spent)
         if not isinstance(value, (list, tuple, dict, numpy().ndarray)):
             raise got(self.name, value)
-        dense = self._numbers(value, tried)
-        self._shape(dense.shape, tried)  # an empty array may have any length
+        dense = self._numbers(value, spent)
+        self._shape(dense.shape, spent)  # an empty array may have any length
         return self._coo(dense)
 
-    def _from_map(self, value: dict[Any, Any], tried: Tried) -> Any:
+    def _from_map(self, value: dict[Any, Any], spent: Spent) -> Any:
         if value.keys() != set(_KEYS):
             raise ValueError("its keys must be shape, coords and data")
         parts = []
         for key, read in zip(_KEYS, (self._shape, self._coords, self._numbers), strict=True):
             try:
-                parts.append(read(_or_empty(value[key]), tried))
+                parts.append(read(_or_empty(value[key]), spent))
             except Misfit as e:
                 raise e.in_field(key) from None
         shape, coords, data = parts
@@ -88,23 +88,23 @@ class Sparse(Node):
         # scikit-learn refuses indexes of 64 bits.
         return self._coo((data, tuple(coords.astype("i4"))), shape=shape)
 
-    def _shape(self, value: Any, tried: Tried) -> Any:
-        lengths = self._indexes.convert(value, tried)
+    def _shape(self, value: Any, spent: Spent) -> Any:
+        lengths = self._indexes.convert(value, spent)
         is_list = lengths.ndim == 1 and 0 < len(lengths) <= _MAX_DIMENSIONS
         if not is_list or lengths.min() < 0 or lengths.max() > _MAX_LENGTH:
             msg = f"Expected a shape with lengths from 0 to {_MAX_LENGTH}"
             raise Misfit(msg)
         return tuple(lengths.tolist())
 
-    def _coords(self, value: Any, tried: Tried) -> Any:
+    def _coords(self, value: Any, spent: Spent) -> Any:
         if type(value) not in (list, tuple) or len(value) > _MAX_DIMENSIONS:
-            return self._indexes.convert(value, tried)
-        rows = [self._indexes.convert(_or_empty(row), tried) for row in value]
-        return self._indexes.convert(rows, tried)
+            return self._indexes.convert(value, spent)
+        rows = [self._indexes.convert(_or_empty(row), spent) for row in value]
+        return self._indexes.convert(rows, spent)
 
-    def _numbers(self, value: Any, tried: Tried) -> Any:
+    def _numbers(self, value: Any, spent: Spent) -> Any:
         node = array_of("uint8") if isinstance(value, bytes) else self._items  # Go's []uint8
-        array = node.convert(value, tried)
+        array = node.convert(value, spent)
         if array.dtype.kind not in "biufc":
             msg = f"Expected numbers, got an array of {array.dtype.name}"
             raise Misfit(msg)

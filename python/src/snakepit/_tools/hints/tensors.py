@@ -8,7 +8,16 @@ from typing import TYPE_CHECKING, Any, Final
 from typing_extensions import override
 
 from snakepit._tools.hints.arrays import NumpyArray, numpy
-from snakepit._tools.hints.node import Definitions, Misfit, Node, Schema, Tried, got, type_name
+from snakepit._tools.hints.node import (
+    Definitions,
+    Leaf,
+    Misfit,
+    Node,
+    Schema,
+    Spent,
+    got,
+    type_name,
+)
 from snakepit._tools.hints.shapes import sizes_of
 from snakepit._values.libraries import imported
 
@@ -44,7 +53,7 @@ def with_dtype(node: Node, metadata: Iterable[Any]) -> Node:
     return tensor
 
 
-class Tensor(Node):
+class Tensor(Leaf):
     """A tensor on the CPU, made of an array or of nested lists."""
 
     def __init__(self, hint: Any, dtype: Any = None) -> None:
@@ -59,10 +68,10 @@ class Tensor(Node):
         return isinstance(value, self._torch.Tensor) and self._dtype in (None, value.dtype)
 
     @override
-    def convert(self, value: Any, tried: Tried) -> Any:
+    def convert(self, value: Any, spent: Spent) -> Any:
         if self.holds(value):
             return value
-        array = self._to_array(value, tried)
+        array = self._to_array(value, spent)
         if array.dtype.kind not in "biufc":
             msg = f"Expected `{self.name}`, got an array of {array.dtype.name}"
             raise Misfit(msg)
@@ -79,14 +88,14 @@ class Tensor(Node):
             return self._narrowed(made, self._torch.get_default_dtype())
         return made
 
-    def _to_array(self, value: Any, tried: Tried) -> Any:
+    def _to_array(self, value: Any, spent: Spent) -> Any:
         if isinstance(value, numpy().generic):
             value = numpy().asarray(value)
         # Go sends a []uint8 as bytes. Bytes alone are more likely a file than a row.
         if type(value) is list and isinstance(first_item(value), bytes):
-            value = array_of("uint8").convert(value, tried)
+            value = array_of("uint8").convert(value, spent)
         try:
-            return self.array.convert(value, tried)
+            return self.array.convert(value, spent)
         except Misfit as e:
             if e.what.startswith(f"Expected `{self.array.name}`, got"):
                 raise got(self.name, value) from None

@@ -1,40 +1,38 @@
 """Results and chunks by the return hint of their tool: what is sent, and whether it fits.
 
-A result or a chunk that doesn't fit the return hint, or can't be encoded, fails the call with
-``invalid_result`` and the value's path. A value that converts without loss also fits, and the
-caller gets that: a bool or 3.0 for ``int``, 0 or 1 for ``bool``, a ``UUID`` or a ``Path`` for
-``str``, an integer for a ``Decimal`` or for a key that is a ``str``, a series for a list. So does
-what a pydantic model converts in a dict, such as ``"1"`` for its ``int``. An array fits a list, and
-an instance of a model isn't validated again.
+A result or a chunk is validated once by the return hint, and serialized once, as in FastAPI. Every
+caller gets the fields that the hint declares and no others, at any depth. To send more, declare the
+field or hint ``Any``. A warning names each dropped field once, and comes from a sample of the
+calls. The knob ``filter_results`` turns the filter off, and ``result_aliases`` gives fields their
+aliases.
 
-Every caller gets all declared fields. A dict or another object in a class's place gets those that
-it lacks: defaults, computed fields, and the names of aliases. An object that can't travel by
-itself, such as a database row, gives only the declared fields.
+A value is converted as pydantic converts it: ``"7"`` or 7.0 for an ``int``, the text of a date for
+a ``date``, any iterable for a list. A ``UUID`` or a ``Path`` also fits a ``str``, and an integer
+fits a key that is a ``str``. A validator in the hint runs. A value that doesn't fit, or can't be
+encoded, fails the call with ``invalid_result`` and the value's path.
 
-For tokens and MCP, a result or a chunk has the fields that the return hint declares and no others,
-at any depth, and your serializers for JSON have run. Go callers ask for that with
-``snakepit.Declared()``. A warning names each dropped field once. The knob ``filter_results`` turns
-the filter off, and ``result_aliases`` gives fields their aliases. A call with an id keeps the form
-that its first caller asked for.
+Go and Python get each value with its own type. A secret of pydantic is masked for every caller.
+Your serializers that are only for JSON run for HTTP, MCP and tokens, and for a Go caller that asks
+with ``snakepit.Declared()``. Nothing else differs between callers. A wrapping serializer can count
+on JSON from its handler only if it has ``when_used="json"``.
 
-- An instance of the declared class or of a subclass gives the declared fields, with computed fields
-  and without excluded ones. What its own model excludes or masks stays hidden.
-- A dict for a pydantic model is input: the model validates it once and serializes it once, as in
-  FastAPI. If the model refuses it, the call fails with ``invalid_result``. So return a model
-  itself, and not its ``model_dump()``, on which your validators and serializers would run again.
-  If you override ``model_dump``, the serializers also run beside it, to find the declared fields.
-- Any other dict, a database row or another object gives the declared fields from its keys or
-  attributes. A pydantic model validates them first.
-- The ``__post_init__`` of a plain dataclass doesn't run on a result. Nor would a validator outside
-  pydantic's classes, so it keeps the worker from starting, unless it reads input and has a
-  serializer beside it. To mask a result, write a ``PlainSerializer``.
+- An instance of the declared model or dataclass, or of a subclass, isn't validated again. It gives
+  the declared fields, with computed fields and without excluded ones. What its own model excludes
+  or masks stays hidden.
+- If a field of such an instance holds another type than its hint's, the value is converted without
+  your validators. If that fails, the call fails. Only a model may send a number or a text as it is.
+  ``None`` is sent in any field.
+- A dict for a pydantic model is input, which the model validates. So return a model itself, and not
+  its ``model_dump()``, on which your validators and serializers would run again.
+- A database row or another object gives the declared fields from its keys or attributes. Fields
+  that it lacks get their defaults. The ``__post_init__`` of a plain dataclass doesn't run.
 - A query, a row, a series or a data frame in a list's place becomes a list. A NaN becomes null
   where the hint allows ``None`` and no ``float``.
-- A value for a union has the fields of its own class, or of the option that a ``Literal`` or a
-  ``Discriminator`` chooses, or else of the option that drops the fewest. If a model's field holds
-  a value that fits no option of its union, a map whose option its types leave unclear, or a plain
-  value in the place of a secret, the call fails.
+- A value for a union goes to the option of its own class, or to the one that a ``Literal`` or a
+  ``Discriminator`` chooses, or else to the one whose fields it fills best. Under ``User | dict``, a
+  dict that ``User`` validates gets only the fields of ``User``.
 - A model for a hint without fields, such as ``Any`` or ``dict``, has all fields of its own class.
+- If a model overrides ``model_dump``, callers get what that method gives.
 - An instance of a SQLModel table is loaded again after a commit. If its database session is closed,
   the call fails.
 

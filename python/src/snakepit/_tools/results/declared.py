@@ -41,6 +41,7 @@ if TYPE_CHECKING:
 
 
 _ITERATORS: Final = (Iterator, Generator, AsyncIterator, AsyncGenerator)
+_NO_VALUES: Final = (MISSING, msgspec.UNSET, msgspec.NODEFAULT, dataclasses.MISSING)
 _BUILT_IN: Final[dict[Any, type]] = {
     **dict.fromkeys((list, collections.deque, collections.UserList), list),
     **dict.fromkeys((dict, collections.OrderedDict, collections.UserDict), dict),
@@ -53,9 +54,7 @@ class Declared(Record):
 
     def __init__(self, hint: Any) -> None:
         super().__init__(hint)
-        self.tag = self._tag
-        self.is_typed_dict = self._is_typed_dict
-        self.is_open = self._is_typed_dict and _takes_more_keys(self.kind)
+        self.is_open = self.is_typed_dict and _takes_more_keys(self.kind)
         """It's a TypedDict that declares further keys."""
         self.excluded: set[str] = set()
         """The names of the fields that pydantic's Field excludes. They aren't in fields."""
@@ -65,26 +64,10 @@ class Declared(Record):
         self.defaults: dict[str, Callable[[], Any]] = _defaults_of(self.kind)
         """Makes the value of a field that a dict in its place lacks."""
 
-    @functools.cached_property
-    def known_keys(self) -> set[str]:
-        """Each name under which a value may have a field of this class, also an excluded one."""
+    @override
+    def field_keys(self) -> Iterable[object]:
         names = (name for field in self.fields for name in (field.name, field.key))
         return {*names, *self.aliases.values(), *self.excluded, *self.tag}
-
-    def key_of(self, field: fields.Field, *, aliases: bool) -> str:
-        """Gives the name of a field in a result."""
-        return self.aliases.get(field.key, field.key) if aliases else field.key
-
-    def value_of(self, field: fields.Field, given: dict[str, Any]) -> Any:
-        """Gives a field's value in a result. is_unset is true of it if the field is left out."""
-        if field.name in given:
-            value = given[field.name]
-        elif field.name in self.defaults:
-            value = self.defaults[field.name]()
-        else:
-            return msgspec.UNSET
-        is_omitted = self.omitted_if.get(field.name)
-        return msgspec.UNSET if is_omitted is not None and is_omitted(value) else value
 
     @override
     def _definition(self, title: str, defs: Definitions) -> Schema:
@@ -93,11 +76,6 @@ class Declared(Record):
         schema["properties"] = {renamed.get(k, k): v for k, v in schema["properties"].items()}
         schema["required"] = [renamed.get(key, key) for key in schema["required"]]
         return schema
-
-
-def is_unset(value: object) -> bool:
-    """Reports whether a field with this value is left out of a result."""
-    return value is msgspec.UNSET
 
 
 def _defaults_of(kind: Any) -> dict[str, Callable[[], Any]]:
@@ -126,27 +104,17 @@ class ResultReader(Reader):
         super().__init__(local_names)
         self.unfiltered: list[str] = []
         """A sentence for each part that names classes with fields and can't filter by them."""
-        self._validators: dict[int, tuple[Node, str]] = {}
+        self.idle_validator = ""
+        """Names a validator that pydantic can't run, with the reason; empty if there is none."""
 
     @override
     def read(self, hint: Any) -> Node:
         """Reads a hint. A part that can't be read allows anything, so the rest still counts."""
         node = self._read_or_allow(hint)
-        if name := unfiltered.validator_in(hint):
-            self._validators[id(node)] = node, name
+        name = unfiltered.validator_in(hint)
+        if name and not isinstance(node, Validated) and not self.idle_validator:
+            self.idle_validator = f"{name}, since {next(reversed(self.unchecked), 'of its type')}"
         return node
-
-    def idle_validator(self, root: Node) -> str:
-        """Names a validator outside pydantic's classes, where none runs; empty if there is none."""
-        left, seen = [root] if self._validators else [], set()
-        while left:
-            node = left.pop()
-            if id(node) in self._validators:
-                return self._validators[id(node)][1]
-            if id(node) not in seen and not (isinstance(node, Validated) and node.makes_instance):
-                seen.add(id(node))
-                left += (*node.parts(), *node.alternatives())
-        return ""
 
     def _read_or_allow(self, hint: Any) -> Node:
         if hint is getattr(sys.modules.get("pydantic"), "BaseModel", MISSING):
@@ -154,7 +122,7 @@ class ResultReader(Reader):
         self.unfiltered += (*unfiltered.of_generic_base(hint), *unfiltered.of_marked(hint))
         try:
             has_star = any(map(_is_starred, _parts_of_tuple(hint)))
-            return _Starred(hint, self.read) if has_star else super().read(hint)
+            return Starred(hint, self.read) if has_star else super().read(hint)
         except Exception:  # noqa: BLE001  the libraries that hints come from have many
             if get_origin(hint) is Annotated:
                 return self.read(get_args(hint)[0])
@@ -207,7 +175,8 @@ class ResultReader(Reader):
             found = declared(written, MISSING if required else default)
             is_required = required and found.required and name not in record.omitted_if
             is_optional_key = record.is_typed_dict and not required
-            if not (found.plain or found.required or found.takes_data or is_optional_key):
+            has_value = found.factory is not None or not any(found.default is n for n in _NO_VALUES)
+            if has_value and not (found.takes_data or is_optional_key):
                 record.defaults.setdefault(name, functools.partial(found.make, {}))
             node = self.read(found.hint)
             record.fields.append(fields.Field(name, key, node, found.default, is_required))
@@ -217,24 +186,19 @@ class ResultReader(Reader):
         return fields.field_hints(hint, self._local_names, lambda _: None, lenient=True)
 
 
-class _Starred(Sequence):
-    """``tuple[int, *tuple[User, ...]]``. From the star on, each place allows all later types."""
+class Starred(Sequence):
+    """``tuple[int, *tuple[User, ...]]``. Its schema allows each of the types in each place."""
 
     def __init__(self, hint: Any, read: Callable[[Any], Node]) -> None:
         parts = _parts_of_tuple(hint)
-        first = next(i for i, part in enumerate(parts) if _is_starred(part))
-        groups = (get_args(part) if _is_starred(part) else (part,) for part in parts[first:])
-        rest = tuple(item for group in groups for item in group if item is not ...)
-        super().__init__(hint, tuple, read(Union[(*parts[:first], *rest)]))
-        self._places = [*map(read, parts[:first]), read(Union[rest])]  # noqa: UP007
-
-    @override
-    def parts(self) -> Iterable[Node]:
-        return (self.item, *self._places)
-
-    @override
-    def part_at(self, key: Any) -> Node:
-        return self._places[min(key, len(self._places) - 1)]  # type: ignore[no-any-return]
+        flat = [
+            item for part in parts for item in (get_args(part) if _is_starred(part) else [part])
+        ]
+        items = tuple(item for item in flat if item is not ...)
+        super().__init__(hint, tuple, read(Union[items]))  # noqa: UP007
+        self.places = [*map(read, items)]
+        self.repeated = flat.index(...) - 1 if ... in flat else None
+        """The index of the place that stands for any number of items."""
 
 
 def _parts_of_tuple(hint: Any) -> list[Any]:

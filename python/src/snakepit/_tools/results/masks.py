@@ -6,91 +6,129 @@ skip the serializer with which the subclass masks one.
 
 from __future__ import annotations
 
+import contextvars
 import copy
+import dataclasses
 import functools
-import inspect
-from typing import TYPE_CHECKING, Any, Final
+import types
+from typing import TYPE_CHECKING, Any, Final, get_args
 
-from snakepit._tools.hints import Misfit
+import msgspec
+
+from snakepit._tools.hints import Misfit, unaliased
 from snakepit._tools.hints.coreschema import has_own_dump, is_pydantics
-from snakepit._tools.results.traits import MAX_CLASSES, fields_of, serializers_of
+from snakepit._values.libraries import MAX_CLASSES
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable
+    from collections.abc import Callable, Iterable
 
-_ABSENT: Final = object()
+_METHODS: Final = (types.MethodType, types.BuiltinMethodType)
+
+own_dump: Final = contextvars.ContextVar["Callable[[Any], Any]"]("snakepit.own_dump")
+"""Serializes a model by its own class and with its fields' names, for the current result."""
 
 
-def read(value: Any, names: Iterable[str]) -> dict[str, Any]:
+def fields_of(kind: Any) -> dict[str, Any]:
+    """Gives pydantic's FieldInfo by each field's name; none for a class that isn't pydantic's."""
+    return getattr(kind, "__pydantic_fields__", {})
+
+
+def attributes(value: Any, names: Iterable[str]) -> dict[str, Any]:
     """Gives those of the named attributes that a value has."""
-    found = {name: getattr(value, name, _ABSENT) for name in names}
+    found = {name: getattr(value, name, msgspec.UNSET) for name in names}
     # A field may have the name of a method, such as copy or count.
-    return {n: v for n, v in found.items() if v is not _ABSENT and not inspect.isroutine(v)}
+    return {n: v for n, v in found.items() if v is not msgspec.UNSET and type(v) not in _METHODS}
 
 
-def masked_fields(value: Any, given: dict[str, Any]) -> dict[str, Any]:
-    """Gives fields that were read from a value's attributes as its own class would send them."""
+def shown_object(value: Any, names: Iterable[str]) -> Any:
+    """Gives a model, or a copy in which the named fields are as its own class would send them."""
     kind: Any = type(value)
-    if not is_pydantics(kind):
-        return given
-    special = given.keys() & fields_of(kind) if has_own_dump(kind) else _special(kind, object)
-    if special.isdisjoint(given):
-        return given
-    shown = value.model_dump() if has_own_dump(kind) else _own_dump(value)
-    kept = {name: item for name, item in given.items() if name not in special}
-    return kept | _picked(shown, special & given.keys())
+    hidden = _hidden(kind, object).intersection(names)
+    return _with_only(value, own_dump.get()(value), hidden) if hidden else value
 
 
-def masked_instance(value: Any, declared: Any) -> Any:
+def shown_fields(value: Any, names: Iterable[str]) -> dict[str, Any]:
+    """Reads the attributes of a model as its own class would send them."""
+    return attributes(shown_object(value, names), names)
+
+
+def shown_instance(declared: Any, value: Any, dump: Callable[[Any], Any]) -> Any:
     """Gives an instance of a subclass, or a copy of it without what the subclass hides.
 
     Raises:
         Misfit: each of the two classes has a serializer of its own for a field.
     """
     kind: Any = type(value)
-    special = _special(kind, declared) if is_pydantics(kind) else frozenset[str]()
-    if not special:
+    hidden = _hidden(kind, declared)
+    if not hidden:
         return value
-    shown = _picked(_own_dump(value), special)
-    for name in shown:
-        if serializers_of(declared, name):
-            msg = f"{kind.__name__} and {declared.__name__} serialize `{name}` in different ways"
-            raise Misfit(msg)
-    return with_only(value, shown, special)
+    made = _with_only(value, dump(value), hidden)
+    for name in (name for name in hidden & vars(made).keys() if _serializers(declared).get(name)):
+        msg = f"{kind.__name__} and {declared.__name__} serialize `{name}` in different ways"
+        raise Misfit(msg)
+    return made
 
 
-def with_only(value: Any, shown: dict[str, Any], names: Collection[str]) -> Any:
-    """Copies an instance. Of the named fields, the copy has only the shown values."""
+def _with_only(value: Any, dumped: Any, hidden: frozenset[str]) -> Any:
+    """Copies an instance. Of the hidden fields, the copy has only what its dump has."""
     made = copy.copy(value)
-    for name in vars(made).keys() & names:
-        if name in shown:
-            vars(made)[name] = shown[name]
+    if not hasattr(made, "__dict__") or dataclasses.is_dataclass(made):  # its class has defaults
+        made = types.SimpleNamespace(**attributes(value, fields_of(type(value))))
+    for name in hidden:
+        if isinstance(dumped, dict) and name in dumped:
+            vars(made)[name] = dumped[name]
         else:
             vars(made).pop(name, None)
     return made
 
 
-def _own_dump(value: Any) -> Any:
-    return type(value).__pydantic_serializer__.to_python(value, by_alias=False, warnings=False)
-
-
-def _picked(dumped: Any, names: Collection[str]) -> dict[str, Any]:
-    return {n: dumped[n] for n in names if n in dumped} if isinstance(dumped, dict) else {}
-
-
 @functools.lru_cache(maxsize=MAX_CLASSES)
-def _special(kind: Any, declared: Any) -> frozenset[str]:
+def _hidden(kind: Any, declared: Any) -> frozenset[str]:
     """Gives the fields that a class excludes or serializes otherwise than the declared class.
 
     With object as the declared class, they are all that it excludes or has a serializer for.
     """
+    if not is_pydantics(kind):
+        return frozenset()
     names = set(fields_of(kind))
     if declared is not object:
         names &= fields_of(declared).keys()
+    if has_own_dump(kind) and kind.model_dump is not getattr(declared, "model_dump", None):
+        return frozenset(names)
     return frozenset(n for n in names if _treatment(kind, n) not in (_treatment(declared, n), []))
 
 
 def _treatment(kind: Any, name: str) -> list[Any]:
     field = fields_of(kind).get(name)
     exclusions = [getattr(field, "exclude", None), getattr(field, "exclude_if", None)]
-    return [*filter(None, exclusions), *serializers_of(kind, name)]
+    return [*filter(None, exclusions), *_serializers(kind).get(name, ())]
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _serializers(kind: Any) -> dict[str, list[Any]]:
+    """Gives the functions of the author that serialize each field of a class, or all of them."""
+    decorators = getattr(kind, "__pydantic_decorators__", None)
+    if decorators is None or not is_pydantics(kind):
+        return {}
+    whole = [d.func for d in decorators.model_serializers.values()]
+    return {
+        name: [
+            *whole,
+            *(
+                d.func
+                for d in decorators.field_serializers.values()
+                if {name, "*"} & {*d.info.fields}
+            ),
+            *_annotated_serializers((field.annotation, *field.metadata)),
+        ]
+        for name, field in fields_of(kind).items()
+    }
+
+
+def _annotated_serializers(parts: Iterable[Any], seen: tuple[int, ...] = ()) -> Iterable[Any]:
+    for part in parts:
+        if type(part).__name__ in ("PlainSerializer", "WrapSerializer"):
+            yield part.func
+        plain = unaliased(getattr(part, "__supertype__", part))
+        if id(plain) not in seen:  # an alias may contain itself
+            yield from _annotated_serializers(get_args(plain), (*seen, id(plain)))

@@ -1,368 +1,475 @@
-"""Rewrites pydantic's core schema, so that its JSON mode writes the forms of proto/VALUES.md.
+"""Rewrites a result's core schema, so that its serializer hides what it should and loses nothing.
 
 pydantic does the rest: declared, excluded and computed fields, and the author's serializers.
 """
 
 from __future__ import annotations
 
-import contextlib
-import datetime as dt
+import collections
+import dataclasses
+import enum
 import functools
-import sys
-from decimal import Decimal
+from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from snakepit._tools.hints import Misfit
-from snakepit._tools.hints.coreschema import (
-    Core,
-    children,
-    inside,
-    is_file_check,
-    with_children,
-)
-from snakepit._tools.results import (
-    containers,
-    held,
-    schemakinds,
-)
-from snakepit._tools.results.options import Box, Option
-from snakepit._tools.results.schemakinds import (
-    CLASSES,
-    CONTAINERS,
-    MAPS,
-    SEQUENCES,
-    UNIONS,
-    UNTYPED,
-    WRAPPERS,
-    unexpected,
-)
+import msgspec
+import ormsgpack
+
+from snakepit._tools.hints import Misfit, engine, fields
+from snakepit._tools.hints.coreschema import Core, children, inside, is_encoding, with_children
+from snakepit._tools.hints.engine import ANY
+from snakepit._tools.results import masks, standins
+from snakepit._tools.results.forjson import as_for_json, is_authors, is_only_for_json
 from snakepit._values import expired
-from snakepit._values.annotations import read_signature
 from snakepit._values.contents import Unfaithful
-from snakepit._values.libraries import is_secret
+from snakepit._values.convert import simpler
+from snakepit._values.exact import SCALARS
+from snakepit._values.libraries import is_of_pydantic, is_secret
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
-
-_CONFIG: Final = {"ser_json_inf_nan": "constants"}  # else a NaN becomes None
-_FORMS: Final[dict[str, type]] = {
-    "datetime": dt.datetime,
-    "date": dt.date,
-    "time": dt.time,
-    "timedelta": dt.timedelta,
-    "bytes": bytes,
-    "complex": complex,
-}
-_ANY: Final[Core] = {"type": "any"}
+    from collections.abc import Callable
 
 
-def serializer_of(schema: Core, dump_model: Callable[[Any], Any]) -> Callable[[Any], Any]:
-    """Makes a function that serializes in JSON mode, and must run inside held.with_held.
+class Form(enum.Enum):
+    """In which form a caller gets a result."""
 
-    Args:
-        schema: the core schema.
-        dump_model: serializes a model that stands where the schema allows anything.
-    """
-    rewritten = _Rewriter(dump_model).rewrite(schema)
-    make = sys.modules["pydantic_core"].SchemaSerializer
-    try:
-        made = make(rewritten, _CONFIG, _use_prebuilt=False)  # else each class's own one is reused
-    except TypeError:  # a version without the parameter, for which _class does the same
-        made = make(rewritten, _CONFIG)
-    options: dict[str, Any] = {"mode": "json", "by_alias": True, "warnings": False}
-    if "fallback" in read_signature(made.to_python).parameters:  # for values of a wrong type
-        options["fallback"] = functools.partial(_fallback, dump_model)
-    return functools.partial(made.to_python, **options)
+    OWN = enum.auto()
+    """Each value has its type."""
+    DECLARED = enum.auto()
+    """The same, after the serializers that are only for JSON."""
+    JSON = enum.auto()
+    """That as the text of JSON."""
 
 
-def _fallback(dump_model: Callable[[Any], Any], value: Any) -> Any:
-    return held.json_value(value.by_valid_option() if type(value) is Box else value, dump_model)
+class NeedsMsgpack(Exception):  # noqa: N818  it's no failure
+    """A part of the result has a form in JSON that only the host writes."""
 
 
-def _through(function: Callable[[Any], Any], then: Core = _ANY) -> Core:
+OWN_DUMP: Final[Core] = {"type": "own-dump"}
+"""Stands for the serialization of a model whose author has overridden model_dump."""
+CHECKED: Final[Core] = {"type": "checked"}
+"""Stands for the serialization of a value that a function checks, and the encoder knows."""
+CONFIG: Final = {"ser_json_inf_nan": "strings", "ser_json_timedelta": "float"}
+
+_FUNCTIONS: Final = ("function-plain", "function-wrap")
+_OPEN: Final = ("any", "function-plain", "is-instance", "is-subclass", "callable")
+_WRAPPERS: Final = ("function-before", "function-after", "function-wrap", "custom-error")
+_CLASSES: Final = ("model", "dataclass")
+_MSGPACKS_KEYS: Final = ("str", "int", "bool")
+_JSONS_KEYS: Final = (*_MSGPACKS_KEYS, "uuid", "date")
+_NATIVE: Final = (*_JSONS_KEYS, "float", "decimal", "datetime", "time", "timedelta", "bytes")
+_PLAIN_ONLY: Final = ormsgpack.OPT_PASSTHROUGH_DATACLASS | ormsgpack.OPT_PASSTHROUGH_SUBCLASS
+
+
+def through(function: Callable[[Any], Any], then: Core) -> Core:
     """Makes a schema that applies a function, and serializes its result by another schema."""
-    serialization = {"type": "function-plain", "function": function, "return_schema": then}
-    return _ANY | {"serialization": serialization}
+    own = {"type": "function-plain", "function": function, "return_schema": then}
+    return ANY | {"serialization": own}
 
 
-def _as_decimal(value: Any) -> Any:
-    return Decimal(repr(value)) if type(value) in (int, float) else value
+@dataclasses.dataclass
+class Traits:
+    """What the rewriting has found in a schema."""
+
+    needs_dump: bool = False
+    """A validated value isn't yet what is to be sent."""
+    has_json_code: bool = False
+    """A serializer of the author does something else for JSON."""
+    fits_json: bool = True
+    """pydantic's JSON has the forms of proto/VALUES.md."""
+    has_plain_keys: bool = True
+    """Each key of the dump is one of msgpack's own scalars."""
+    needs_mending: bool = False
+    """Beside an open option, a TypedDict that hides a key must get each of its values."""
+    leaves: list[type] = dataclasses.field(default_factory=list)
+    """The classes that had no subclass. The schema holds only while that is so."""
 
 
-def _as_secret(value: Any) -> Any:
-    if value is not None and not is_secret(value):
-        msg = f"a field holds a `{type(value).__name__}` in the place of a secret"
-        raise Misfit(msg)
+class Rewriter:
+    """Rewrites one schema for one form."""
+
+    def __init__(
+        self,
+        form: Form,
+        whole: Core,
+        dump_model: Callable[..., Any],
+        dump_by_names: Callable[[Any], Any],
+    ) -> None:
+        """Makes it.
+
+        Args:
+            form: the form.
+            whole: the schema, with its definitions.
+            dump_model: serializes a model for which nothing is declared.
+            dump_by_names: does the same without aliases.
+        """
+        self._dump_by_names = dump_by_names
+        self.traits = Traits()
+        self._form = form
+        self._dump_model = dump_model
+        self._definitions = {part["ref"]: part for part in whole["definitions"]}
+        self._whole = whole
+        self._rivals: list[type] = []
+        """The classes in the unions between the present part and its own class."""
+        self._has_open_rival = any(map(self._is_union_with_open_option, inside(whole)))
+
+    def rewritten(self) -> Core:
+        """Gives the schema for the serializer."""
+        root = self._unwrapped(self._whole["schema"])
+        self.traits.fits_json = not self._is_open(root)
+        definitions = [self.part(part) | {"ref": ref} for ref, part in self._definitions.items()]
+        return self._whole | {"schema": self.part(root), "definitions": definitions}
+
+    def part(self, schema: Core) -> Core:
+        """Rewrites a part of the schema."""
+        schema = self._unwrapped(schema)
+        kind = self._class_of(schema) if self._rivals else None
+        if kind is not None:
+            return self._among_rivals(kind, schema)
+        if "serialization" in schema:
+            return self._with_serializer(schema)
+        if self._is_open(schema):
+            return self._open(schema)
+        return self._body(schema)
+
+    def field(self, name: str, schema: Core) -> Core:  # noqa: ARG002
+        """Rewrites the schema of a value that nothing may have validated."""
+        return self.part(schema)
+
+    def through(self, function: Callable[[Any], Any], then: Core) -> Core:
+        """Makes a schema that applies a function, and serializes its result by another schema."""
+        return through(function, then)
+
+    def _unwrapped(self, schema: Core) -> Core:
+        """Takes away what only validates."""
+        kind, own = schema["type"], schema.get("serialization")
+        bare = {key: item for key, item in schema.items() if key not in ("ref", "serialization")}
+        if own is not None and own["type"] in (
+            *_FUNCTIONS,
+            "to-string",
+            "format",
+            "own-dump",
+            "checked",
+        ):
+            return bare | {"serialization": own}
+        if own is not None and not own["type"].startswith("include-exclude"):
+            return self._unwrapped(own)
+        if kind in _WRAPPERS or kind in ("default", "json"):
+            return self._unwrapped(schema.get("schema", ANY))
+        inner = {"lax-or-strict": "strict_schema", "json-or-python": "python_schema"}.get(kind)
+        if inner is not None:
+            return self._unwrapped(schema[inner])
+        return self._unwrapped(schema["steps"][-1]) if kind == "chain" else bare
+
+    def _is_open(self, schema: Core) -> bool:
+        """Reports whether a schema says nothing of the values that it holds."""
+        schema = self._unwrapped(schema)
+        kind = schema["type"]
+        if "serialization" in schema:
+            return False
+        if kind == "model":
+            is_polymorphic = schema.get("config", {}).get("polymorphic_serialization")
+            return bool(is_polymorphic) or not schema["cls"].__mro__[2:]  # BaseModel itself
+        if kind == "dict" and self._unwrapped(schema.get("keys_schema", ANY))["type"] in (
+            "any",
+            "str",
+        ):
+            return self._is_open(schema.get("values_schema", ANY))
+        return self._is_open(schema.get("items_schema", ANY)) if kind == "list" else kind in _OPEN
+
+    def _is_union_with_open_option(self, schema: Core) -> bool:
+        choices = schema["choices"] if schema["type"] == "union" else ()
+        return any(self._is_open(c[0] if isinstance(c, tuple) else c) for c in choices)
+
+    def _open(self, schema: Core) -> Core:
+        self.traits.has_plain_keys = False
+        then = {"type": schema["type"]} if schema["type"] in ("list", "dict") else ANY
+        prepare = _as_json if self._form is Form.JSON else self._opened
+        made = self.through(prepare, then)
+        if schema["type"] not in ("model", "is-instance"):
+            return made
+        self.traits.fits_json = False
+        return self.through(functools.partial(_instance_of, schema["cls"]), made)
+
+    def _opened(self, value: Any) -> Any:
+        """Serializes the classes in a value without a hint. pydantic would do that otherwise."""
+        return value if _packed(value) is not None else self._with_dumps(value)
+
+    def _with_dumps(self, value: Any) -> Any:
+        kind: Any = type(value)
+        if kind in SCALARS:
+            return value
+        if kind is dict:
+            return {key: self._with_dumps(item) for key, item in value.items()}
+        if kind is list or kind is tuple:
+            return kind(map(self._with_dumps, value))
+        if is_of_pydantic(kind):
+            return self._dump_model(value)
+        if fields.is_record(kind) or isinstance(value, Mapping | list | tuple | collections.deque):
+            return self._with_dumps(simpler(value))
+        return value
+
+    def _with_serializer(self, schema: Core) -> Core:
+        own = schema["serialization"]
+        bare = {key: item for key, item in schema.items() if key != "serialization"}
+        function = own.get("function")
+        name = getattr(function, "__name__", "")
+        if own["type"] == "checked":
+            self.traits.fits_json = False
+            return self.through(function, self._open(ANY))
+        self.traits.needs_dump = True
+        if own["type"] == "own-dump":
+            self.traits.fits_json = self.traits.has_plain_keys = False
+            dump = functools.partial(self._dump_model, declared=own["cls"])
+            return self.through(
+                functools.partial(_instance_of, own["cls"]), self.through(dump, self._open(ANY))
+            )
+        if name in ("_serialize_secret", "_serialize_secret_field"):
+            return self.through(_masked, {"type": "str"})
+        if name == "serialize_sequence_via_list":  # it would skip a container that it doesn't know
+            return self._listed(own.get("schema", ANY))
+        if is_encoding(own) and self._form is not Form.OWN:  # its bytes are base64 already
+            return self.through(lambda value: function(value).decode(), {"type": "str"})
+        if function is None and bare["type"] in _NATIVE and own["type"] == "to-string":
+            return self.part(bare)
+        return self._with_function(bare, own)
+
+    def _with_function(self, bare: Core, own: Core) -> Core:
+        by_author = is_authors(own)
+        if by_author and (is_only_for_json(own) or own.get("info_arg")):
+            self.traits.has_json_code = True
+            if self._form is Form.OWN and is_only_for_json(own):
+                return self.part(bare)
+            if self._form is Form.DECLARED:
+                own = as_for_json(own)
+        if own["type"] == "function-wrap":
+            own = own | {"schema": self.part(own.get("schema", bare))}
+        if own["type"] in _FUNCTIONS and (by_author or "return_schema" in own):
+            own = own | {"return_schema": self.field("", own.get("return_schema", ANY))}
+        if bare["type"] == "is-instance" and not by_author:
+            self.traits.fits_json &= getattr(own.get("function"), "__name__", "") != "_dumped"
+        made = ANY | {"serialization": own}
+        return self._guarded(bare["cls"], made) if bare["type"] in _CLASSES else made
+
+    def _body(self, schema: Core) -> Core:
+        kind = schema["type"]
+        if kind in ("bytes", "complex"):
+            self.traits.fits_json = False
+        if kind in ("model-fields", "dataclass-args", "typed-dict"):
+            return self._fields(schema)
+        if kind in _CLASSES:
+            self.traits.needs_dump = True
+            made = _with_config(schema) | {"schema": self._inside_class(schema)}
+            return self._guarded(schema["cls"], made)
+        if kind == "generator" or (kind in ("set", "frozenset") and _has_classes(schema)):
+            return self._listed(schema.get("items_schema", ANY))
+        if kind == "call":  # a named tuple in older versions, whose serializer knows no fields
+            parts = [one["schema"] for one in schema["arguments_schema"]["arguments_schema"]]
+            return {"type": "tuple", "items_schema": [*map(self.part, parts)]}
+        if kind == "union":
+            return self._union(schema)
+        if "values_schema" in schema or kind == "dict":
+            return self._map(schema)
+        if kind in ("list", "set", "frozenset", "deque"):
+            schema = {"items_schema": ANY} | schema
+        return with_children(schema, self._child)
+
+    def _child(self, schema: Core) -> Core:
+        is_field = schema["type"].endswith("-field")  # of a named tuple
+        return with_children(schema, self.part) if is_field else self.part(schema)
+
+    def _inside_class(self, schema: Core) -> Core:
+        inner = self._unwrapped(schema["schema"])
+        if schema.get("root_model"):
+            return self.field("", inner)
+        if schema.get("config", {}).get("extra_fields_behavior") == "allow":
+            inner = inner | {"extra_behavior": "allow"}
+        return self.part(inner)
+
+    def _fields(self, schema: Core) -> Core:
+        listed = schema["fields"]
+
+        def rewritten(name: str, field: Core, key: str = "schema") -> Core:
+            self.traits.needs_dump |= any(part.startswith("serialization_") for part in field)
+            return field | {key: self.field(name, field[key])}
+
+        made = _with_config(schema)
+        if isinstance(listed, dict):
+            made["fields"] = {name: rewritten(name, field) for name, field in listed.items()}
+        else:
+            made["fields"] = [rewritten(field["name"], field) for field in listed]
+        computed = schema.get("computed_fields", ())
+        made["computed_fields"] = [
+            rewritten(c["property_name"], c, "return_schema") for c in computed
+        ]
+        if "allow" in (schema.get("extra_behavior"), made["config"].get("extra_fields_behavior")):
+            made["extras_schema"] = self.part(schema.get("extras_schema", ANY))
+        return made
+
+    def _map(self, schema: Core) -> Core:
+        keys = self._unwrapped(schema.get("keys_schema", ANY))
+        kind = "" if "serialization" in keys else keys["type"]
+        self.traits.has_plain_keys &= kind in _MSGPACKS_KEYS
+        self.traits.fits_json &= kind in _JSONS_KEYS
+        values = self.part(schema.get("values_schema", ANY))
+        return schema | {
+            "keys_schema": ANY if kind in _OPEN else self.part(keys),
+            "values_schema": values,
+        }
+
+    def _listed(self, items: Core) -> Core:
+        self.traits.needs_dump = True
+        return self.through(_as_list, {"type": "list", "items_schema": self.part(items)})
+
+    def _union(self, schema: Core) -> Core:
+        choices = [c[0] if isinstance(c, tuple) else c for c in schema["choices"]]
+        if any(map(self._is_open, choices)) and any(map(self._hides_keys, choices)):
+            self.traits.needs_mending = True
+        before = self._rivals
+        self._rivals = [*before, *(kind for choice in choices for kind in self._classes_in(choice))]
+        made = schema | {"choices": [*map(self.part, choices)]}
+        self._rivals = before
+        return made
+
+    def _hides_keys(self, option: Core) -> bool:
+        parts = list(inside(option))
+        parts += (
+            self._definitions[part["schema_ref"]] for part in parts[:] if "schema_ref" in part
+        )
+        listed = (part["fields"].values() for part in parts if part["type"] == "typed-dict")
+        return any(
+            field.get("serialization_exclude") or "serialization" in field["schema"]
+            for fields in listed
+            for field in fields
+        )
+
+    def _classes_in(self, schema: Core) -> Iterator[type]:
+        """Gives the classes of a union's option, also those inside its lists and maps."""
+        schema = self._unwrapped(schema)
+        kind = self._class_of(schema)
+        if kind is not None:
+            yield kind
+        elif schema["type"] in ("list", "tuple", "dict", "nullable", "union"):
+            yield from (found for child in children(schema) for found in self._classes_in(child))
+
+    def _class_of(self, schema: Core) -> type | None:
+        if schema["type"] == "definition-ref":
+            return self._class_of(self._unwrapped(self._definitions[schema["schema_ref"]]))
+        return schema["cls"] if schema["type"] in _CLASSES else None
+
+    def _among_rivals(self, kind: type, schema: Core) -> Core:
+        """Leaves an instance to the option of its nearest class. A base would lose its fields."""
+        rivals, self._rivals = self._rivals, []
+        made = self.part(schema)
+        self._rivals = rivals
+        narrower = tuple(other for other in rivals if other is not kind and issubclass(other, kind))
+        return self.through(functools.partial(_unless_of, narrower), made) if narrower else made
+
+    def _guarded(self, kind: type, schema: Core) -> Core:
+        """Puts a function before a class's serializer, if an instance may need one."""
+        if not type.__subclasses__(kind) and not expired.may_expire(kind):
+            self.traits.leaves.append(kind)
+            return schema
+        may_expire, as_declared = expired.may_expire(kind), self._has_open_rival
+        dump = self._dump_by_names
+
+        def guard(value: Any) -> Any:
+            """Loads an expired row again, and heeds what a subclass hides."""
+            if may_expire:
+                _reload(value)
+            if type(value) is kind or not isinstance(value, kind):
+                return value
+            shown = masks.shown_instance(kind, value, dump)
+            return _as_declared(shown, kind) if as_declared else shown
+
+        return self.through(guard, schema)
+
+
+def _with_config(schema: Core) -> Core:
+    config = {k: v for k, v in schema.get("config", {}).items() if not k.startswith("ser_json_")}
+    return schema | {"config": config | CONFIG}
+
+
+def _has_classes(schema: Core) -> bool:
+    return any(part["type"] in (*_CLASSES, "definition-ref") for part in inside(schema))
+
+
+def unexpected(value: object) -> Exception:
+    """Makes the exception at which a union tries its next option."""
+    make = engine.library().PydanticSerializationUnexpectedValue
+    error: Exception = make(f"Unexpected `{type(value).__name__}`")
+    return error
+
+
+def _instance_of(kind: Any, value: Any) -> Any:
+    if value is not None and not isinstance(value, kind):
+        raise unexpected(value)
     return value
 
 
-def _reloaded(value: Any) -> Any:
+def _unless_of(kinds: tuple[type, ...], value: Any) -> Any:
+    if isinstance(value, kinds):
+        raise unexpected(value)
+    return value
+
+
+def _reload(value: Any) -> None:
     try:
         expired.reload(value)
     except Unfaithful as e:
         raise Misfit(str(e)) from e
+
+
+def _as_declared(value: Any, declared: Any) -> Any:
+    """Copies a subclass's instance, which an open option of a union would take whole."""
+    if hasattr(declared, "model_construct"):
+        own = {
+            name: item for name, item in vars(value).items() if name in masks.fields_of(declared)
+        }
+        made = declared.model_construct()
+        vars(made).clear()
+        vars(made).update(own)
+        return made
+    made = object.__new__(declared)
+    for name, item in masks.attributes(value, declared.__dataclass_fields__).items():
+        object.__setattr__(made, name, item)
+    return made
+
+
+def _masked(value: Any) -> Any:
+    if value is not None and not is_secret(value):
+        raise unexpected(value)
+    return None if value is None else mask_of(value)
+
+
+def mask_of(secret: Any) -> str:
+    """Gives what pydantic shows for a secret."""
+    shown = secret._display()  # noqa: SLF001  subclasses are documented to override it
+    return shown.decode() if isinstance(shown, bytes) else str(shown)
+
+
+def _as_list(value: Any) -> Any:
+    if isinstance(value, Iterator):
+        return standins.listed_once(value)
+    if isinstance(
+        value, tuple | set | frozenset | collections.deque | collections.UserList | range
+    ):
+        return list(value)
     return value
 
 
-class _Rewriter:
-    def __init__(self, dump_model: Callable[[Any], Any]) -> None:
-        self._dump_model = dump_model
-        self._json_value = functools.partial(held.json_value, dump_model=dump_model)
-        self._anything = _through(self._json_value)
-        self._definitions: dict[str, Core] = {}
-        # What _classes_in gives for the unions between the present schema and its class.
-        self._rivals: tuple[Any, ...] = ()
-
-    def rewrite(self, schema: Core) -> Core:
-        """Rewrites a schema. Where it names models, other values are made into one first."""
-        options = list(self._options(schema))
-        kinds = [o["cls"] for o in options if o["type"] in CLASSES]
-        if not kinds or any(o["type"] in UNTYPED for o in options):
-            return self._as_given(schema)
-        others = [o for o in options if o["type"] not in (*CLASSES, "none")]
-        rivals = tuple(filter(None, self._rivals))
-        fit = functools.partial(schemakinds.fitted, kinds, others, rivals)
-        made = _through(fit, self._as_given(schema))
-        return _through(_reloaded, made) if any(map(expired.may_expire, kinds)) else made
-
-    def _classes_in(self, schema: Core, seen: set[str]) -> Iterator[Any]:
-        """Gives the outermost classes with fields inside a schema. A TypedDict counts as None."""
-        if schema["type"] in (*CLASSES, "typed-dict"):
-            yield schema["cls"] if schema["type"] in CLASSES else None
-        elif schema["type"] != "definition-ref":
-            for child in _fields_of_call(schema) if schema["type"] == "call" else children(schema):
-                yield from self._classes_in(child, seen)
-        elif schema["schema_ref"] not in seen:
-            seen.add(schema["schema_ref"])
-            yield from self._classes_in(self._definitions[schema["schema_ref"]], seen)
-
-    @contextlib.contextmanager
-    def _among(self, rivals: Iterable[Any]) -> Iterator[None]:
-        before, self._rivals = self._rivals, tuple(rivals)
-        yield
-        self._rivals = before
-
-    def _options(self, schema: Core) -> Iterator[Core]:
-        """Gives the schemas of which a value must fit one, without wrappers and references."""
-        schema = self._list_for_sequence(_without_file_serializer(schema))
-        kind = schema["type"]
-        if "serialization" in schema and kind not in CLASSES:
-            yield _ANY  # a serializer may take anything
-        elif kind == "definition-ref":
-            yield from self._options(self._definitions[schema["schema_ref"]])
-        elif kind in WRAPPERS:
-            for child in children(schema):
-                yield from self._options(child)
-        else:
-            yield schema
-
-    def _list_for_sequence(self, schema: Core) -> Core:
-        """Replaces a Sequence of classes, since its serializer skips unknown containers."""
-        own = schema.get("serialization", {})
-        if getattr(own.get("function"), "__name__", "") != "serialize_sequence_via_list":
-            return schema
-        items = own.get("schema", _ANY)
-        return {"type": "list", "items_schema": items} if self._has_classes(items) else schema
-
-    def _has_classes(self, schema: Core) -> bool:
-        return bool(list(self._classes_in(schema, set())))
-
-    def _has_secret(self, schema: Core, seen: set[str]) -> bool:
-        parts = list(inside(schema))
-        refs = {part["schema_ref"] for part in parts if part["type"] == "definition-ref"} - seen
-        seen |= refs
-        below = (self._has_secret(self._definitions[ref], seen) for ref in refs)
-        return any(map(_is_secrets_own, parts)) or any(below)
-
-    def _as_given(self, schema: Core) -> Core:
-        """Rewrites a schema for a value that goes to it as it is."""
-        schema = self._list_for_sequence(_without_file_serializer(schema))
-        bare = {k: v for k, v in schema.items() if k not in ("serialization", "ref")}
-        own = schema.get("serialization")
-        if own is None:
-            return self._body(bare)
-        if own["type"] == "any":
-            return self._anything
-        if own["type"] not in ("function-plain", "function-wrap"):
-            return with_children(schema, self._as_given) if "schema" in own else schema
-        if type(getattr(own["function"], "__self__", None)).__name__ == "EncodedBytes":
-            return schema  # the bytes that it gives are base64 already
-        changed = own | {"return_schema": self.rewrite(own.get("return_schema", _ANY))}
-        if own["type"] == "function-wrap":
-            handled = self.rewrite(own.get("schema", bare))
-            return _ANY | {"serialization": changed | {"schema": handled}}
-        made = self._body(bare) | {"serialization": changed}
-        return _through(_as_secret, made) if _is_secrets_own(schema) else made
-
-    def _body(self, schema: Core) -> Core:
-        kind = schema["type"]
-        if kind == "definitions":
-            return self._with_definitions(schema)
-        if kind in UNTYPED:
-            return self._anything
-        if kind in _FORMS:
-            return _through(functools.partial(self._form, _FORMS[kind]))
-        if kind == "is-instance":
-            return _through(functools.partial(self._instance, schema["cls"]))
-        if kind == "call":  # a named tuple in older versions, which is a list in their schema
-            return self._named_tuple(schema)
-        if kind in CLASSES:
-            return self._class(schema)
-        if kind in UNIONS:
-            return self._union(schema)
-        if kind in WRAPPERS:
-            return with_children(schema, self._as_given)
-        made = self._container(schema)
-        if self._is_decimal_with_number(schema):
-            return with_children(made, functools.partial(_through, _as_decimal))
-        return made
-
-    def _is_decimal_with_number(self, schema: Core) -> bool:
-        """Reports a field such as ``total: Decimal = 0``, whose default stays a number."""
-        is_number = schema["type"] == "default" and type(schema.get("default")) in (int, float)
-        return is_number and {o["type"] for o in self._options(schema["schema"])} == {"decimal"}
-
-    def _union(self, schema: Core) -> Core:
-        classes = list(self._classes_in(schema, set()))
-        is_tagged = schema["type"] == "tagged-union"
-        # The option that a tag chooses leaves no instance to another one.
-        rivals = [kind for kind in classes if kind is None or not is_tagged]
-        with self._among([*self._rivals, *rivals]):
-            made = with_children(schema, self._as_given)
-        has_secret = self._has_secret(schema, set())
-        if not rivals and not has_secret:
-            return made  # rewrite has made an instance of one of the classes
-        choices = schema["choices"] if is_tagged else dict(enumerate(children(schema)))
-        options = {key: self._alone(choice) for key, choice in choices.items()}
-        if not is_tagged:
-            self._rank(list(options.values()), list(choices.values()))
-        openers = iter([option.opener() for option in options.values()])
-        opened = with_children(made, lambda choice: _through(next(openers), choice))
-        if is_tagged:
-            opened["discriminator"] = Box.tag
-        box = functools.partial(Box, options, schema.get("discriminator"), has_secret)
-        return _through(box, opened)
-
-    def _rank(self, options: list[Option], choices: list[Core]) -> None:
-        """Tells each option the narrower ones. pydantic prefers any that fits more exactly."""
-        named = [tuple(o["cls"] for o in self._options(c) if o["type"] in CLASSES) for c in choices]
-        for option, choice, own in zip(options, choices, named, strict=True):
-            others = (kind for kinds in named for kind in kinds if kind not in own)
-            option.subclasses = tuple(kind for kind in others if issubclass(kind, own))
-            if _is_plain_map(choice) and not self._has_classes(choice):
-                rivals = (o for o, c in zip(options, choices, strict=True) if self._has_classes(c))
-                option.hiding_maps = [rival for rival in rivals if rival.hides_keys()]
-
-    def _alone(self, choice: Core) -> Option:
-        definitions = list(self._definitions.values())
-        bare = {key: part for key, part in choice.items() if key != "ref"}
-        whole = {"type": "definitions", "definitions": definitions, "schema": bare}
-        return Option(whole, functools.partial(serializer_of, dump_model=self._dump_model))
-
-    def _container(self, schema: Core) -> Core:
-        """Rewrites a schema with parts. pydantic wouldn't filter a container of another type."""
-        kind = schema["type"]
-        is_filtered = kind in CONTAINERS and self._has_classes(schema)
-        if is_filtered and kind == "generator":
-            return _through(containers.as_iterated, self._list_of(schema["items_schema"]))
-        if is_filtered and kind in SEQUENCES:
-            return self._list_of(schema["items_schema"])
-        if is_filtered and _is_open_tuple(schema):
-            return self._list_of(schema["items_schema"][0])
-        made = with_children(_with_untyped_parts(schema), self.rewrite)
-        if kind == "typed-dict":
-            fit = functools.partial(containers.as_record, made)
-            return made if self._rivals else _through(fit, made)  # an object is for another option
-        if not is_filtered:
-            return made
-        if kind in MAPS:
-            return _through(containers.as_dict, made | {"type": "dict"})
-        if kind == "named-tuple":
-            return _through(functools.partial(containers.as_named_tuple, schema["cls"]), made)
-        return _through(functools.partial(containers.as_items, tuple), made)
-
-    def _named_tuple(self, call: Core) -> Core:
-        items = [self.rewrite(part) for part in _fields_of_call(call)]
-        fit = functools.partial(containers.as_named_tuple, call["function"])
-        return _through(fit, {"type": "tuple", "items_schema": items})
-
-    def _list_of(self, items: Core) -> Core:
-        as_list = {"type": "list", "items_schema": self.rewrite(items)}
-        return _through(functools.partial(containers.as_items, list), as_list)
-
-    def _with_definitions(self, schema: Core) -> Core:
-        self._definitions |= {d["ref"]: d for d in schema["definitions"]}
-        definitions = [self._as_given(d) | {"ref": d["ref"]} for d in schema["definitions"]]
-        return schema | {"definitions": definitions, "schema": self.rewrite(schema["schema"])}
-
-    def _class(self, schema: Core) -> Core:
-        config = schema.get("config", {})
-        fields = schema["schema"]
-        if config.get("extra_fields_behavior") == "allow":
-            fields = _with_extras(fields)
-        with self._among(()):
-            made = schema | {"schema": self.rewrite(fields), "config": config | _CONFIG}
-        # For a class's schema in any other place, pydantic 2.11 reuses the class's own serializer.
-        return _ANY | {"serialization": made}
-
-    def _form(self, kind: type, value: Any) -> Any:
-        if not isinstance(value, kind):
-            raise unexpected()
-        is_datetime = isinstance(value, dt.datetime)  # which is a date too
-        return held.form_of(value, dt.datetime if is_datetime else kind)
-
-    def _instance(self, kind: Any, value: Any) -> Any:
-        if not isinstance(value, kind):
-            raise unexpected()
-        return self._json_value(value)
+def _packed(value: Any) -> bytes | None:
+    """Has native code find out that a value has no class of its own inside; None if it has one."""
+    try:
+        return ormsgpack.packb(value, None, _PLAIN_ONLY)
+    except ormsgpack.MsgpackEncodeError:
+        return None
 
 
-def _without_file_serializer(schema: Core) -> Core:
-    """Lets a File pass as an instance. The doors know a file by its content in bytes."""
-    if not is_file_check(schema):
-        return schema
-    return {key: part for key, part in schema.items() if key != "serialization"}
-
-
-def _fields_of_call(schema: Core) -> list[Core]:
-    return [parameter["schema"] for parameter in schema["arguments_schema"]["arguments_schema"]]
-
-
-def _is_secrets_own(schema: Core) -> bool:
-    function = schema.get("serialization", {}).get("function")
-    return getattr(function, "__name__", "") in ("_serialize_secret", "_serialize_secret_field")
-
-
-def _is_plain_map(schema: Core) -> bool:
-    """Reports whether a schema has a map, and no serializer of the author."""
-    parts = list(inside(schema))
-    return any(p["type"] in MAPS for p in parts) and not any("serialization" in p for p in parts)
-
-
-def _is_open_tuple(schema: Core) -> bool:
-    """Reports whether a schema is that of tuple[T, ...]."""
-    return schema.get("variadic_item_index") == 0 and len(schema["items_schema"]) == 1
-
-
-def _with_untyped_parts(schema: Core) -> Core:
-    """Says outright that the parts which a schema leaves open may be anything."""
-    kind = schema["type"]
-    if kind in SEQUENCES:
-        return {"items_schema": _ANY} | schema
-    if kind in MAPS:
-        return {"keys_schema": _ANY, "values_schema": _ANY} | schema
-    if kind == "json":
-        return {"schema": _ANY} | schema
-    if kind == "typed-dict":
-        config = schema.get("config", {})
-        extra = schema.get("extra_behavior") or config.get("extra_fields_behavior")
-        return {"extras_schema": _ANY} | schema if extra == "allow" else schema
-    return schema
-
-
-def _with_extras(schema: Core) -> Core:
-    if schema["type"] in WRAPPERS:
-        return schema | {"schema": _with_extras(schema["schema"])}
-    if schema["type"] != "model-fields":
-        return schema
-    return {"extras_schema": _ANY} | schema | {"extra_behavior": "allow"}
+def _as_json(value: Any) -> Any:
+    packed = _packed(value)
+    if packed is None:
+        raise NeedsMsgpack
+    # These bytes begin msgpack's bin. pydantic would write its base64 in the alphabet for URLs.
+    may_have_bytes = b"\xc4" in packed or b"\xc5" in packed or b"\xc6" in packed
+    return msgspec.to_builtins(value) if may_have_bytes else value

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable, Iterator
-from typing import Annotated, Any, TypeVar, get_args, get_origin
+from typing import Annotated, Any, Final, TypeVar, get_args, get_origin
 
 from typing_extensions import is_typeddict
 
 from snakepit._tools.hints import fields
 from snakepit._tools.hints.coreschema import is_pydantics
-from snakepit._tools.results.traits import VALIDATORS
+
+_VALIDATORS: Final = ("BeforeValidator", "AfterValidator", "PlainValidator", "WrapValidator")
 
 
 @dataclasses.dataclass(frozen=True, eq=False)
@@ -42,7 +43,7 @@ def validator_in(hint: Any) -> str:
     """
     parts = get_args(hint)[1:] if get_origin(hint) is Annotated else ()
     has_serializer = any(type(part).__name__.endswith("Serializer") for part in parts)
-    kinds = ("AfterValidator",) if has_serializer else VALIDATORS
+    kinds = ("AfterValidator",) if has_serializer else _VALIDATORS
     found = (part for part in parts if type(part).__name__ in kinds)
     return next((getattr(part.func, "__qualname__", type(part).__name__) for part in found), "")
 
