@@ -42,7 +42,7 @@ func (c Clock) MarshalJSON() ([]byte, error) { return appendJSON(nil, c) }
 func (c Clock) rfc3339() string {
 	c.Zone, _, _ = strings.Cut(c.Zone, "[")
 	offset, ok := offsetOf([]byte(c.Zone))
-	if !ok {
+	if !ok || c.Zone == "" {
 		return c.String()
 	}
 	whole := inWholeMinutes(offset, false)
