@@ -99,6 +99,6 @@ type CallOptions struct {
 	Loan         *Loan                 // takes a result that is read in place; nil: the result is copied
 	OnProgress   func(Progress)
 	CallID       string       // an idempotency key; empty: none
-	Declared     bool         // the result is what the tool's output schema says
+	Declared     bool         // the serializers that are only for JSON run too
 	Rules        values.Rules // for [DecodeResultBy] and [Chunk.WithRules]
 }

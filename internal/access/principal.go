@@ -204,7 +204,7 @@ func (p *Principal) Own(id string) string {
 }
 
 // Admit refuses a call that the principal may not make. Otherwise it rewrites the request, so that it
-// names only the principal's own sessions and ids, and gets only declared fields. The function tools lists a pool's tools.
+// names only the principal's own sessions and ids, and gets results in the declared form. The function tools lists a pool's tools.
 func (p *Principal) Admit(r *driver.Request, tools func(pool string) []driver.OfferedTool) error {
 	return p.admit(r, "", tools)
 }

@@ -30,7 +30,7 @@ type Request struct {
 	Availability Availability
 	// Tables says that the caller reads data frames as tables (proto/VALUES.md), not as maps.
 	Tables bool
-	// Declared says that the result is to be what the tool's output schema says, with no other fields.
+	// Declared says that the serializers which are only for JSON run too.
 	Declared bool
 	// Form is a wish that doesn't travel to other nodes. The caller also takes plain values.
 	Form Form

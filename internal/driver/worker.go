@@ -77,7 +77,7 @@ type WorkerSettings struct {
 	Sandbox string
 	// DefaultStrict and DefaultCheck say that the operator hasn't chosen StrictResults or CheckResults.
 	DefaultStrict, DefaultCheck bool
-	// WholeResults says that a declared result has all that its tool returns.
+	// WholeResults says that every result has all the fields that its tool returns.
 	WholeResults bool
 	// Edition is the edition of the Python SDK's rules that the operator has stated; zero: none. It's part of a worker's digest.
 	Edition int

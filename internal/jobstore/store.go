@@ -112,7 +112,7 @@ type New struct {
 	Plan   jobwire.Submission
 	Digest uint64 // is equal for equal calls
 	Call   []byte // becomes Run.Call
-	// IsDeclared says that the result will have only the fields that its tool declares.
+	// IsDeclared says that the submitter has asked for the declared form of the result.
 	IsDeclared bool
 	IsDeferred bool // jobwire.Defer has made it, so its id is the key of a call
 	Yields     bool // the tool gives chunks

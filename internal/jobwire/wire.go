@@ -153,7 +153,7 @@ type Job struct {
 	Error      *Failure  `json:"error,omitempty"`    // of its latest attempt, or the refusal that it waits after
 
 	// No answer has these.
-	IsDeclared bool   `json:"-" msgpack:"-"` // its submitter has asked for declared fields
+	IsDeclared bool   `json:"-" msgpack:"-"` // its submitter has asked for the declared form
 	Yields     bool   `json:"-" msgpack:"-"` // its result is a list of chunks
 	Run        string `json:"-" msgpack:"-"` // is unique, changes only when an outcome is stored, and so names the attempt's call
 	FirstRun   string `json:"-" msgpack:"-"` // the Run of its first attempt

@@ -23,7 +23,7 @@ type Request struct {
 	Stream      bool              // the caller takes chunks
 	Input       bool              // the caller sends chunks
 	Tables      bool              // the caller reads data frames as tables (proto/VALUES.md), not as maps
-	Declared    bool              // the result is to be what the tool's output schema says
+	Declared    bool              // the serializers that are only for JSON run too
 	Form        snakepitv1.Form   // what the callee may answer in the place of a plain value
 	Metadata    map[string]string // at most 16 entries and 4 KiB
 	Early       time.Duration     // how long before Deadline the other side is to stop the call, so that its error arrives in time

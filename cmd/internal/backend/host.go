@@ -91,7 +91,7 @@ type Invocation struct {
 	Priority            int
 	ID                  string // an idempotency key; empty: none
 	Concurrent          bool   // of a session that it opens
-	Declared            bool   // the result is what the tool's output schema says
+	Declared            bool   // the serializers that are only for JSON run too
 	Metadata            map[string]string
 	// OnProgress gets the tool's reports, from the goroutine that reads the call.
 	OnProgress func(snakepit.Progress)

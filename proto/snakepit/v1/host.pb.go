@@ -78,8 +78,8 @@ type Invocation struct {
 	Skip uint64 `protobuf:"varint,20,opt,name=skip,proto3" json:"skip,omitempty"`
 	// With "snakepit.result": the call's tool, so that the host can tell that it has never run.
 	ResumedTool string `protobuf:"bytes,21,opt,name=resumed_tool,json=resumedTool,proto3" json:"resumed_tool,omitempty"`
-	// The result is to be what the tool's output schema says: the declared fields alone, through the
-	// serializers that its author wrote for JSON. HTTP and MCP ask for this.
+	// The serializers that the tool's author wrote only for JSON run too. HTTP and MCP ask for this.
+	// With or without it, a result has only the fields that its tool declares.
 	Declared bool `protobuf:"varint,22,opt,name=declared,proto3" json:"declared,omitempty"`
 	// With resumed_tool: the lost call's id was an idempotency key.
 	ResumedNamed bool `protobuf:"varint,23,opt,name=resumed_named,json=resumedNamed,proto3" json:"resumed_named,omitempty"`

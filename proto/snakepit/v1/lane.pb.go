@@ -607,7 +607,7 @@ type Call struct {
 	Keep Keep `protobuf:"varint,15,opt,name=keep,proto3,enum=snakepit.v1.Keep" json:"keep,omitempty"`
 	// Nothing is run: the worker sends what it keeps under the id, and what that call still gives.
 	Resume bool `protobuf:"varint,16,opt,name=resume,proto3" json:"resume,omitempty"`
-	// The result and the chunks are to be what the tool's output schema says, with no other fields.
+	// The serializers that are only for JSON run too, on the result and on the chunks.
 	Declared bool `protobuf:"varint,17,opt,name=declared,proto3" json:"declared,omitempty"`
 	// With KEEP_NAMED: the host's hash of the call. The worker only keeps it for the next host.
 	Digest uint64 `protobuf:"fixed64,18,opt,name=digest,proto3" json:"digest,omitempty"`

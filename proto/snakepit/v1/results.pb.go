@@ -133,9 +133,9 @@ type KeptResult struct {
 	Copy bool `protobuf:"varint,12,opt,name=copy,proto3" json:"copy,omitempty"`
 	// As in HostStreamResponse.
 	Run uint64 `protobuf:"fixed64,13,opt,name=run,proto3" json:"run,omitempty"`
-	// Its caller has not asked for declared fields, so no token gets its result.
+	// Its call lacked the field declared, so a token gets its result only if that has a form for every reader.
 	Whole bool `protobuf:"varint,14,opt,name=whole,proto3" json:"whole,omitempty"`
-	// Its caller has asked for declared fields. With neither this nor whole, that is not known.
+	// Its call had the field declared. With neither this nor whole, that is not known.
 	Declared bool `protobuf:"varint,15,opt,name=declared,proto3" json:"declared,omitempty"`
 	// Only in a list: a caller has got it, so it may give way to the result of a job.
 	Delivered bool `protobuf:"varint,16,opt,name=delivered,proto3" json:"delivered,omitempty"`

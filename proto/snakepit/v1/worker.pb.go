@@ -476,7 +476,7 @@ type WorkerSettings struct {
 	CheckResults bool `protobuf:"varint,7,opt,name=check_results,json=checkResults,proto3" json:"check_results,omitempty"`
 	// The host sets the identity of calls, so an empty one means its own program or user.
 	TellsCallers bool `protobuf:"varint,8,opt,name=tells_callers,json=tellsCallers,proto3" json:"tells_callers,omitempty"`
-	// A declared result has all that its tool returns: the knob filter_results is off.
+	// Every result has all the fields that its tool returns: the knob filter_results is off.
 	WholeResults  bool `protobuf:"varint,9,opt,name=whole_results,json=wholeResults,proto3" json:"whole_results,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

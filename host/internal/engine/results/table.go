@@ -26,7 +26,7 @@ type Call struct {
 	Session    driver.SessionID
 	Stream     bool
 	Named      bool
-	IsDeclared bool          // its caller has asked for declared fields
+	IsDeclared bool          // its caller has asked for the declared form
 	IsWhole    bool          // its caller hasn't; with neither, that isn't known
 	Digest     uint64        // of its pool and arguments; zero: not known
 	Run        uint64        // is driver.Place.Run
