@@ -118,10 +118,34 @@ func (d decoder) float(p *plan, k kind, v reflect.Value) error {
 }
 
 func (d decoder) str(p *plan, k kind, v reflect.Value) error {
-	if k != kindString {
-		return d.converted(p, k, v)
+	if k == kindString {
+		s, err := d.string()
+		v.SetString(s)
+		return err
 	}
-	s, err := d.string()
-	v.SetString(s)
-	return err
+	start := d.at
+	if k == kindExt {
+		if text, ok := d.extAsText(); ok {
+			v.SetString(text)
+			return nil
+		}
+	}
+	d.at = start
+	return d.converted(p, k, v)
+}
+
+// extAsText reads a decimal, a date or a UUID, which programs often keep in a string.
+func (d decoder) extAsText() (string, bool) {
+	code, data, err := d.ext()
+	switch {
+	case err != nil:
+	case code == codeDecimal:
+		return string(data), isDecimal(data)
+	case code == codeDate:
+		_, ok := dateOf(data)
+		return string(data), ok
+	case code == codeUUID && len(data) == len(UUID{}):
+		return UUID(data).String(), true
+	}
+	return "", false
 }

@@ -26,6 +26,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 
+_DATETIME: Final = codes.DATETIME
+_SHORTEST_DATETIME: Final = len("2024-02-29T12:30:00")
+_END_OF_ZONE: Final = ord("]")
 _from_iso: Final = dt.datetime.fromisoformat
 
 
@@ -37,10 +40,7 @@ def _to_bigint(data: memoryview) -> int:
 
 
 def _to_datetime(data: memoryview) -> dt.datetime:
-    text = str(data, "ascii")
-    if text[10:20:3] in ("T::", "T::.", "T::Z", "T::+", "T::-") and text[-1] != "]":
-        return _from_iso(text)  # most times, without the pattern
-    m = DATETIME_TEXT.fullmatch(text)
+    m = DATETIME_TEXT.fullmatch(str(data, "ascii"))
     if m is None:
         raise ValueError("malformed datetime")
     value = dt.datetime.fromisoformat(m["local"] + (m["offset"] or ""))
@@ -292,6 +292,8 @@ _DECODERS: Final[dict[int, Callable[[memoryview], Any]]] = {
 
 
 def _ext_hook(code: int, data: memoryview) -> Any:
+    if code == _DATETIME and len(data) >= _SHORTEST_DATETIME and data[-1] != _END_OF_ZONE:
+        return _from_iso(str(data, "ascii"))  # the most frequent extension, in few steps
     known = _DECODERS.get(code)
     return Ext(code, bytes(data)) if known is None else known(data)
 

@@ -21,7 +21,7 @@ from typing_extensions import override
 from snakepit._tools.hints import engine, initializers, sending
 from snakepit._tools.hints.choices import Choice
 from snakepit._tools.hints.classes import Made
-from snakepit._tools.hints.compiler import Compiler
+from snakepit._tools.hints.compiler import Compiler, read_by
 from snakepit._tools.hints.constraints import Constrained
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
 from snakepit._tools.hints.engine import ANY, TEXT, after, chain, converted, first_of, instance
@@ -54,7 +54,7 @@ _NATIVE_FORMS: Final[dict[Any, list[Core]]] = {
     type(None): [{"type": "none"}],
     bool: [_strict("bool")],
     int: [_strict("int")],
-    float: [chain(instance(float, int), _strict("float"))],
+    float: [instance(float), chain(instance(int), _strict("float"))],
     str: [instance(str)],
     bytes: [_strict("bytes")],
     dt.datetime: _iso(dt.datetime, max_length=160),
@@ -146,7 +146,8 @@ class ArgumentCompiler(Compiler):
         return made if node.make is dict else after(made, node.make)
 
     def _record(self, node: Record) -> Core:
-        fields = {node.parameter_of(f): self._field(f) for f in node.fields}
+        named = {node.parameter_of(field): field for field in node.fields}
+        fields = {name: self._field(name, field) for name, field in named.items()}
         for key, tag in node.tag.items():
             one = {"type": "literal", "expected": [tag]}
             fields[key] = {"type": "typed-dict-field", "schema": one, "required": False}
@@ -159,7 +160,7 @@ class ArgumentCompiler(Compiler):
             return made
         return engine.or_else(after(made, _maker_of(node)), instance(node.kind))
 
-    def _field(self, field: Field) -> Core:
+    def _field(self, name: str, field: Field) -> Core:
         schema, said = self.of(field.node), field.declaration
         if said is not None and not said.required:
             schema = {
@@ -171,12 +172,9 @@ class ArgumentCompiler(Compiler):
                 "default_factory_takes_data": said.takes_data,
                 "validate_default": said.checks_default,
             }
-        return {
-            "type": "typed-dict-field",
-            "schema": schema,
-            "required": field.required and schema["type"] != "default",
-            "validation_alias": [[key] for key in dict.fromkeys((field.key, *field.aliases))],
-        }
+        is_required = field.required and schema["type"] != "default"
+        made = {"type": "typed-dict-field", "schema": schema, "required": is_required}
+        return made | read_by(name, (field.key, *field.aliases))
 
     def _union(self, node: OneOf) -> Core:
         """A value keeps a type that it has, and otherwise gets the first option that fits."""

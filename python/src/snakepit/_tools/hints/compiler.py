@@ -13,7 +13,7 @@ from snakepit._tools.hints.node import Misfit
 from snakepit._tools.hints.scalars import Scalar
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable
 
     from snakepit._tools.hints.constraints import Constrained
     from snakepit._tools.hints.models import Validated
@@ -94,6 +94,12 @@ class Compiler(ABC):
 
 def _is_small_int(bound: object) -> bool:
     return type(bound) is int and abs(bound) < 1 << 53
+
+
+def read_by(name: str, keys: Iterable[str]) -> Core:
+    """Gives the part of a field's schema that has its keys. Without aliases the core is quicker."""
+    paths = [[key] for key in dict.fromkeys(keys)]
+    return {} if paths == [[name]] else {"validation_alias": paths}
 
 
 def with_names(fields: Core, *, skips: Callable[[Core], bool] = lambda _: False) -> Core:

@@ -145,7 +145,11 @@ def or_else(schema: Core, other: Core) -> Core:
 
 def instance(*kinds: type) -> Core:
     """Takes an instance of one of the classes as it is."""
-    return {"type": "is-instance", "cls": kinds, "cls_repr": kinds[0].__name__}
+    return {
+        "type": "is-instance",
+        "cls": kinds if kinds[1:] else kinds[0],
+        "cls_repr": kinds[0].__name__,
+    }
 
 
 def by_class(choices: dict[type, Core]) -> Core:
