@@ -251,3 +251,20 @@ def test_knobs_that_are_off_send_a_misfit_and_a_marker():
     assert result(int, "7", check_results=False) == "7"
     with Harness(giving(list, [object()]), strict=False) as tools:
         assert type(tools.call("give")[0]) is Marker
+
+
+@FORMS
+def test_typed_dict_in_a_dataclass_needs_its_keys(declared) -> None:
+    @dataclasses.dataclass
+    class Page:
+        row: Row
+
+    with pytest.raises(errors.InvalidResultError, match=r"`price`.*\$\.row"):
+        result(Page, Page({"id": 1, "prize": 2.0}), declared=declared)
+
+
+@FORMS
+def test_keys_that_would_become_one_are_refused(declared) -> None:
+    assert result(dict[int, str], {"1": "a", 2: "b"}) == {1: "a", 2: "b"}
+    with pytest.raises(errors.InvalidResultError, match="two keys"):
+        result(dict[int, str], {"1": "a", 1: "b"}, declared=declared)

@@ -1,7 +1,8 @@
 """No part of a return hint that may hide data is passed over."""
 
 import dataclasses
-from typing import Annotated
+import json
+from typing import Annotated, Any
 
 import pandas as pd
 import pytest
@@ -119,3 +120,32 @@ def test_private_key_does_not_fill_a_field_that_reads_another(many):
         assert "private" not in str(tools.call("give"))
         row["public_email"] = "public"
         assert "private" not in str(tools.call("give"))
+
+
+MaskedInJson = Annotated[str, PlainSerializer(mask, when_used="json")]
+
+
+class InJsonMode(BaseModel):
+    number: MaskedInJson
+
+    def model_dump(self, **options):
+        return super().model_dump(**options | {"mode": "json"})
+
+
+class ThroughJson(BaseModel):
+    number: MaskedInJson
+
+    def model_dump(self, **_options):
+        return json.loads(self.model_dump_json())
+
+
+@pytest.mark.parametrize("kind", [InJsonMode, ThroughJson])
+def test_own_dump_that_asks_for_json_masks_for_every_caller(kind) -> None:
+    with Harness(returning(kind, kind(number="4111"))) as tools:
+        assert tools.call("give") == {"number": "***"}
+
+
+@pytest.mark.parametrize("hint", [MaskedInJson | str, MaskedInJson | Any])
+def test_plain_option_beside_a_mask_does_not_lift_it(hint) -> None:
+    with Harness(returning(hint, "4111"), declared=True) as tools:
+        assert tools.call("give") == "***"

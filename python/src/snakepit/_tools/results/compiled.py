@@ -168,13 +168,19 @@ def _by_own_dump(declared: Any, form: Form, aliases: bool, model: Any) -> Any:
 
     def to_python(_model: Any, *, by_alias: bool | None = None, **options: Any) -> Any:
         options.pop("serialize_as_any", None)  # it would send the fields of subclasses
-        return _of_class(declared, bool(by_alias)).dump(model, form, options)
+        asked = Form.DECLARED if options.get("mode") == "json" else form
+        return _of_class(declared, bool(by_alias)).dump(model, asked, options)
+
+    def to_json(_model: Any, **options: Any) -> Any:
+        options.pop("serialize_as_any", None)
+        return declared.__pydantic_serializer__.to_json(model, **options)
 
     if model is None:
         return None
     expired.reload_all(model)
     twin = copy.copy(model)
-    vars(twin)["__pydantic_serializer__"] = types.SimpleNamespace(to_python=to_python)
+    ours = types.SimpleNamespace(to_python=to_python, to_json=to_json)
+    vars(twin)["__pydantic_serializer__"] = ours
     try:
         return twin.model_dump(**{"by_alias": True} if aliases else {})
     except (Misfit, errors.Error):

@@ -20,7 +20,7 @@ from snakepit._tools.hints import Misfit, Node, engine
 from snakepit._tools.hints.arrays import NumpyArray
 from snakepit._tools.hints.choices import Choice
 from snakepit._tools.hints.classes import Made
-from snakepit._tools.hints.compiler import Compiler
+from snakepit._tools.hints.compiler import Compiler, read_by
 from snakepit._tools.hints.constraints import Constrained
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
 from snakepit._tools.hints.coreschema import has_own_dump
@@ -166,7 +166,7 @@ class ResultCompiler(Compiler):
             "type": "typed-dict-field",
             "schema": schema,
             "required": field.required and factory is None and self._checks,
-            "validation_alias": [[key] for key in dict.fromkeys((field.name, field.key, alias))],
+            **read_by(field.key, (field.name, field.key, alias)),
         }
         if field.name in record.omitted_if:
             made["serialization_exclude_if"] = record.omitted_if[field.name]
@@ -338,7 +338,7 @@ def _is_serialized_as_it_is(record: Declared) -> bool:
 
 def _must_become_a_dict(record: Declared) -> bool:
     if not dataclasses.is_dataclass(record.kind):
-        return not record.is_typed_dict
+        return not record.is_typed_dict or any(f.required for f in record.fields)
     return not all(f.required or f.name in record.defaults for f in record.fields)
 
 

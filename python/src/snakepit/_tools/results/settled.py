@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Any, Final
 from snakepit._tools.hints.arrays import NumpyArray
 from snakepit._tools.hints.constraints import Constrained
 from snakepit._tools.hints.containers import Map, Sequence
+from snakepit._tools.hints.models import Validated
+from snakepit._tools.hints.node import options_of
 from snakepit._tools.hints.scalars import Anything, Scalar
 from snakepit._tools.hints.tensors import Tensor
 from snakepit._tools.hints.unions import OneOf
@@ -29,12 +31,19 @@ def exact_types(node: Node) -> frozenset[type]:
             return frozenset(SCALARS)
         case Scalar():
             return frozenset({node.hint})
-        case OneOf() if not node.is_in_order:
+        case OneOf() if not node.is_in_order and not any(
+            map(_has_code, options_of(node, _has_code))
+        ):
             return frozenset().union(*map(exact_types, node.options))
         case Constrained() if not node.rules:
             return exact_types(node.base)
         case _:
             return frozenset()
+
+
+def _has_code(option: Node) -> bool:
+    """Reports whether an option may take another's value, and then mask or change it."""
+    return isinstance(option, Validated) and option.is_annotated
 
 
 def test_of(node: Node) -> Callable[[Any, bool], bool]:

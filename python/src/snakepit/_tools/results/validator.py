@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 _FIELDS: Final = ("model-fields", "dataclass-args", "typed-dict")
 _LISTS: Final = ("list", "tuple", "set", "frozenset", "deque")
+_KEYS_FROM_TEXTS: Final = ("int", "float", "bool", "decimal", "uuid", "date", "datetime", "enum")
 _LISTED: Final = by_class({kind: instance(kind) for kind in (list, tuple, set, frozenset)})
 _DICT: Final = by_class({dict: instance(dict)})
 _WITH_TEXTS: Final = chain(_DICT, {"type": "dict", "keys_schema": instance(str), "fail_fast": True})
@@ -55,17 +56,32 @@ def _with_fallback(made: Core, part: Core) -> Core:
     if kind in ("model", "dataclass", "typed-dict") and not is_root_model(made.get("cls")):
         return _record(made, part)
     if kind in _LISTS:
-        return engine.handing_back(_LISTED, standins.as_items, made)
+        checked = engine.handing_back(_LISTED, standins.as_items, made)
+        return first_of(part | {"strict": True}, checked) if _is_point(part) else checked
     if kind == "dict":
         has_lists = part.get("values_schema", ANY)["type"] in ("any", *_LISTS)
         has_texts = part.get("keys_schema", ANY)["type"] == "str"
         read = functools.partial(standins.as_map, has_texts=has_texts, has_lists=has_lists)
         gate = _WITH_TEXTS if has_texts else _DICT
+        if part.get("keys_schema", ANY)["type"] in _KEYS_FROM_TEXTS:
+            made = engine.around(made, _with_every_entry)
         checked = engine.handing_back(gate, read, made)
         return first_of(gate, checked) if part in _OPEN_MAPS else checked
     if kind == "nullable":
         return engine.or_else(made, converted(_none_for_gap))
     return _scalar(made)
+
+
+def _is_point(part: Core) -> bool:
+    """Recognizes a tuple of floats. They come in thousands, so the core tries it alone first."""
+    return part["type"] == "tuple" and all(i == {"type": "float"} for i in part["items_schema"])
+
+
+def _with_every_entry(value: Any, validate: Callable[[Any], Any]) -> Any:
+    valid = validate(value)
+    if len(valid) < len(value):
+        raise engine.refusal(Misfit("two keys of the map are the same in the hint's type"))
+    return valid
 
 
 def _record(made: Core, part: Core) -> Core:
