@@ -58,7 +58,7 @@ func (d doors) overStdio(t *testing.T, tool string) string {
 	return answers.Text()
 }
 
-func TestHTTPAndMCPGiveTheDeclaredFieldsAndGoGetsAll(t *testing.T) {
+func TestEveryDoorGivesTheDeclaredFields(t *testing.T) {
 	t.Parallel()
 	d := accounts(t)
 	token := d.token(t, "shop")
@@ -74,8 +74,8 @@ func TestHTTPAndMCPGiveTheDeclaredFieldsAndGoGetsAll(t *testing.T) {
 		tool, arguments, want := c[0], c[1], c[2]
 		// The doors take turns, so that nothing that one has left behind reaches another.
 		for range 2 {
-			if got := d.must(t, "call", tool, arguments); !strings.Contains(got, "SECRET") || strings.Contains(got, "Ann") {
-				t.Errorf("snakepit call %s gave %s, want what the tool returns", tool, got)
+			if got := d.must(t, "call", tool, arguments); strings.Contains(got, "SECRET") || strings.Contains(got, "Ann") {
+				t.Errorf("snakepit call %s gave %s, want the declared fields without the serializer for JSON", tool, got)
 			}
 			d.want(t, token, "POST /v1/tools/"+tool+" "+arguments, "", "200 application/json "+want)
 			d.want(t, token, "POST /v1/tools/"+tool+" "+arguments, "Snakepit-Session: s", "200 application/json "+want)
@@ -114,13 +114,16 @@ func TestResultThatDoesNotFitItsHintFailsAtEveryDoor(t *testing.T) {
 	}
 }
 
-func TestWithoutTheFilterHTTPAndMCPGiveAllFields(t *testing.T) {
+func TestWithoutTheFilterEveryDoorGivesAllFields(t *testing.T) {
 	t.Parallel()
 	d := accounts(t, "filter_results=false")
 	token := d.token(t, "shop")
 	for _, tool := range []string{"user", "row", "streamed", "cached"} {
 		d.want(t, token, "POST /v1/tools/"+tool, "", "200…SECRET")
 		d.wantOverMCP(t, token, tool, "{}", "200…SECRET")
+		if got := d.must(t, "call", tool); !strings.Contains(got, "SECRET") {
+			t.Errorf("snakepit call %s gave %s, want what the tool returns", tool, got)
+		}
 	}
 }
 

@@ -78,7 +78,7 @@ func TestTokenGetsOnlyDeclaredFieldsThroughEveryDoor(t *testing.T) {
 	issuer := testissuer.Start(t)
 	d, _ := serveSecrets(t, issuer.Knobs()...)
 	shop, ops := d.token(t, "shop"), d.token(t, "ops", "--role", "operate")
-	if whole := d.must(t, "call", "remembered"); !strings.Contains(whole, kept) {
+	if whole := d.must(t, "call", "remembered"); !strings.Contains(whole, kept) || strings.Contains(whole, "password_hash") {
 		t.Fatalf("the host's own user gets %s", whole)
 	}
 	for tool, token := range map[string]string{"remembered": shop, "users": issuer.JWT("bob", nil), "me": ops} {
@@ -175,7 +175,7 @@ func TestSecretsStayHiddenInCallsThatNodesForward(t *testing.T) {
 		}
 	}
 	p.must(t, "call", "me", "--id", "shop/own", "--host", first.Address)
-	d.want(t, shop, "GET /v1/results/own", "", "403…!"+kept)
+	d.want(t, shop, "GET /v1/results/own", "", "200…ann…!"+kept)
 }
 
 func TestModuleBehindAnHTTPPortNeedsAllow(t *testing.T) {

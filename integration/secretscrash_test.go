@@ -28,7 +28,7 @@ func TestTokenGetsOnlyDeclaredFieldsFromTheWorkersOfAKilledHost(t *testing.T) {
 		d.want(t, token, "GET /v1/results/whole", "", "200…ann…!"+kept)
 		d.want(t, token, "GET /v1/results/own", "", "200…ann…!"+kept)
 	}
-	if whole := d.must(t, "result", "whole"); !strings.Contains(whole, kept) {
+	if whole := d.must(t, "result", "whole"); !strings.Contains(whole, kept) || strings.Contains(whole, "password_hash") {
 		t.Errorf("the host's own user gets %s", whole)
 	}
 }

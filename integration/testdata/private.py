@@ -2,7 +2,6 @@
 
 import subprocess
 from collections.abc import Iterator
-from dataclasses import dataclass
 
 import pydantic
 from snakepit import Context, errors, tool
@@ -10,13 +9,17 @@ from snakepit import Context, errors, tool
 SECRET = "hunter2"
 
 
-@dataclass
-class User:
+class User(pydantic.BaseModel):
     name: str
+    card: str
+
+    @pydantic.field_serializer("card", when_used="json")
+    def mask(self, card):
+        return "****"
 
 
 def row():
-    return {"name": "ann", "password_hash": SECRET}
+    return {"name": "ann", "card": SECRET, "password_hash": SECRET}
 
 
 @tool
