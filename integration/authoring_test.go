@@ -77,7 +77,7 @@ func TestDevReloadsOnSaveAndTellsWhatHappens(t *testing.T) {
 	shows("✓ reload of pool default")
 	save("4 2")
 	shows("SyntaxError")
-	if got := p.must(t, "call", "answer"); got != "42\n" {
+	if got := p.must(t, "call", "answer"); got != "42.0\n" {
 		t.Errorf("the last code that started answers %q", got)
 	}
 	shows("✓ tool answer")

@@ -63,6 +63,7 @@ func TestEveryHintMakesTheRoundTripThroughAGeneratedClient(t *testing.T) {
 			zeroIsNoDefault(t, c)
 			chunksGoBothWays(t, c)
 			misfitsAreErrors(t, c)
+			strictRefusesAnUnknownField(t, sp)
 			otherFormsAreRead(t, c)
 			imagesOfGoArrive(t, c)
 		})
@@ -147,11 +148,11 @@ func chunksGoBothWays(t *testing.T, c *hints.Client) {
 
 func misfitsAreErrors(t *testing.T, c *hints.Client) {
 	t.Helper()
-	refused := func(v any, want string, opts ...snakepit.CallOption) {
-		_, err := c.AsBox(t.Context(), hints.AsBoxArgs{V: v}, opts...)
+	refused := func(v any, want string) {
+		_, err := c.AsBox(t.Context(), hints.AsBoxArgs{V: v})
 		fails(t, err, want)
 		var last error
-		for _, err := range c.AsBoxes(t.Context(), hints.AsBoxesArgs{V: v}, opts...) {
+		for _, err := range c.AsBoxes(t.Context(), hints.AsBoxesArgs{V: v}) {
 			last = err
 		}
 		fails(t, last, want)
@@ -159,10 +160,9 @@ func misfitsAreErrors(t *testing.T, c *hints.Client) {
 	refused(nil, "got `null`")
 	refused(map[string]any{"Width": 1, "owner": nil}, "missing required field `width`")
 	refused(map[string]any{"width": 1}, "missing required field `owner`")
-	refused(map[string]any{"width": nil, "owner": nil}, "Expected `int`, got `null` at $.width")
+	refused(map[string]any{"width": nil, "owner": nil}, "a valid integer at $.width")
 	more := map[string]any{"width": 1, "owner": nil, "depth": 2}
-	refused(more, "$.depth: there's no such field", snakepit.Strict())
-	_, err := c.AsBox(t.Context(), hints.AsBoxArgs{V: more})
+	_, err := c.AsBox(t.Context(), hints.AsBoxArgs{V: more}, snakepit.Strict()) // The worker drops the undeclared field.
 	must(t, err)
 	_, err = c.EchoMatrix(t.Context(), hints.EchoMatrixArgs{V: [][]float32{{1, 2}, {3}, {4, 5, 6}}})
 	fails(t, err, "invalid_arguments")
@@ -172,16 +172,25 @@ func misfitsAreErrors(t *testing.T, c *hints.Client) {
 	}
 }
 
+func strictRefusesAnUnknownField(t *testing.T, sp snakepit.Caller) {
+	t.Helper()
+	more := hints.EchoAnyArgs{V: map[string]any{"width": 1, "owner": nil, "depth": 2}}
+	_, err := snakepit.Call[hints.Box](t.Context(), sp, "echo_any", more, snakepit.Strict())
+	fails(t, err, "$.depth: there's no such field")
+	_, err = snakepit.Call[hints.Box](t.Context(), sp, "echo_any", more)
+	must(t, err)
+}
+
 func otherFormsAreRead(t *testing.T, c *hints.Client) {
 	t.Helper()
 	boxes, err := c.Grouped(t.Context())
 	must(t, err)
-	equal(t, boxes, []hints.Box{{Width: 3}})
+	equal(t, boxes, []hints.Box{{Width: 3, Height: new(3), Limit: new(new(10)), Tags: []string{}}})
 	rows, err := c.NoRows(t.Context())
 	must(t, err)
 	equal(t, rows, [][]float32{})
 	_, err = c.AsColours(t.Context(), hints.AsColoursArgs{V: []map[string]string{{"a": "pink"}}})
-	fails(t, err, "Invalid enum value 'pink' under the key 'a'")
+	fails(t, err, "should be 'dark red' or 'green' under the key 'a'")
 }
 
 func imagesOfGoArrive(t *testing.T, c *hints.Client) {

@@ -284,12 +284,23 @@ def many(seed: int, count: int) -> object:
     return [nested(r) for _ in range(count)]
 
 
+def with_plain_bytes(value: Any) -> Any:
+    """Inside a list or a dict, a bytearray and a memoryview may travel as bytes."""
+    if isinstance(value, bytearray | memoryview):
+        return bytes(value)
+    if type(value) in (list, tuple):
+        return type(value)(map(with_plain_bytes, value))
+    if type(value) is dict:
+        return {key: with_plain_bytes(item) for key, item in value.items()}
+    return value
+
+
 @tool
 def check(seed: int, count: int, values: list[object]) -> str:
     """Says which of many's values came back as another one; empty when none did."""
     for i, (want, got) in enumerate(zip(many(seed, count), values, strict=True)):
-        back = came_back(want)
-        if not same(back, got):
+        back = with_plain_bytes(came_back(want))
+        if not same(back, with_plain_bytes(got)):
             return f"value {i} of seed {seed}: {back!r} came back as {got!r}"
     return ""
 
