@@ -45,7 +45,7 @@ ARGUMENTS = [
     Row(
         "a field's own name beside its alias",
         "takes both, whatever the model's config. A key that is one field's alias and "
-        "another's name is always the alias",
+        "another's name is the alias, unless the value is written by names",
         "takes only the alias, unless the model sets `populate_by_name`",
         "as FastAPI",
     ),

@@ -6,7 +6,7 @@ import datetime as dt
 import enum
 import functools
 import math
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from decimal import Decimal
 from pathlib import Path
 from types import SimpleNamespace
@@ -17,13 +17,13 @@ import numpy as np
 import pandas as pd
 import pytest
 from numpy.typing import NDArray
-from pydantic import BaseModel, Field, field_validator, model_validator
+from pydantic import BaseModel, Field, PlainSerializer, field_validator, model_validator
 from typing_extensions import TypedDict
 
 from hinted import python_calls
 from snakepit import Marker, errors, tool
 from snakepit._tools.results.result import DEFAULT_KNOBS, Result
-from snakepit._values.codec import MSGPACK
+from snakepit._values.codec import FOR_JSON, KEPT, MSGPACK, forms_of
 from snakepit.testing import Harness
 from test_results import giving, result
 
@@ -268,3 +268,40 @@ def test_keys_that_would_become_one_are_refused(declared) -> None:
     assert result(dict[int, str], {"1": "a", 2: "b"}) == {1: "a", 2: "b"}
     with pytest.raises(errors.InvalidResultError, match="two keys"):
         result(dict[int, str], {"1": "a", 1: "b"}, declared=declared)
+
+
+@pytest.mark.parametrize("in_union", [False, True])
+def test_iterator_in_a_field_keeps_its_items_in_json(in_union) -> None:
+    @dataclasses.dataclass
+    class Digits:
+        listed: list[int]
+        count: int
+
+    hint = Digits | Line if in_union else Digits
+    value = Digits(map(int, "123"), "3")
+    sent = Result("give", hint, {}).encode(
+        value, FOR_JSON, DEFAULT_KNOBS, strict=True, declared=True
+    )
+    assert MSGPACK.decode(sent) == {"listed": [1, 2, 3], "count": 3}
+
+
+def test_class_that_only_json_can_write_reaches_every_caller() -> None:
+    class ObjectId:
+        def __str__(self):
+            return "abc"
+
+    class Document(BaseModel, arbitrary_types_allowed=True):
+        id: Annotated[ObjectId, PlainSerializer(str, when_used="json")]
+
+    assert result(Document, Document(id=ObjectId())) == {"id": "abc"}
+
+
+def test_both_forms_get_the_items_of_a_lazy_field() -> None:
+    class Lazy(BaseModel):
+        items: Iterable[int]
+        name: Annotated[str, PlainSerializer(str.upper, when_used="json")] = "a"
+
+    sent = Result("give", Any, {}).encode(
+        Lazy(items=[1, 2]), KEPT, DEFAULT_KNOBS, strict=True, declared=False
+    )
+    assert [MSGPACK.decode(form)["items"] for form in forms_of(sent)] == [[1, 2], [1, 2]]

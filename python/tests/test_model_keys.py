@@ -39,7 +39,10 @@ class Day(BaseModel):
 def test_key_that_could_fill_two_fields_is_refused() -> None:
     assert take(Day, {"id": 3, "first_event": {"user_id": 1, "id": 5}}).first_event.id == 1
     assert take(Day, {"first_event": {"id": 5}}).first_event.event == 5
-    assert "use only aliases" in str(refusal(Day, {"firstEvent": {"id": 1, "event": 5}}))
+    by_names = take(Day, {"firstEvent": {"id": 1, "event": 5}}).first_event
+    assert (by_names.id, by_names.event) == (1, 5)
+    mixed = {"firstEvent": {"id": 1, "event": 5, "user_id": 2}}
+    assert "use only names, or only aliases" in str(refusal(Day, mixed))
 
 
 def from_hex(value):

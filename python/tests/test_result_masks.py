@@ -2,11 +2,20 @@
 
 import dataclasses
 import json
+from types import SimpleNamespace
 from typing import Annotated, Any
 
 import pandas as pd
 import pytest
-from pydantic import AfterValidator, BaseModel, BeforeValidator, Field, PlainSerializer
+from pydantic import (
+    AfterValidator,
+    AliasPath,
+    BaseModel,
+    BeforeValidator,
+    Field,
+    PlainSerializer,
+    model_validator,
+)
 from typing_extensions import TypedDict
 
 from snakepit import errors, tool
@@ -149,3 +158,53 @@ def test_own_dump_that_asks_for_json_masks_for_every_caller(kind) -> None:
 def test_plain_option_beside_a_mask_does_not_lift_it(hint) -> None:
     with Harness(returning(hint, "4111"), declared=True) as tools:
         assert tools.call("give") == "***"
+
+
+class Stored(BaseModel):
+    name: str = "ann"
+    token: str = Field("hidden", exclude=True)
+
+
+class Trimmed(BaseModel):
+    name: str = "ann"
+    token: str = "hidden"  # noqa: S105
+
+    def model_dump(self, **_options):
+        return {key: item for key, item in vars(self).items() if key != "token"}
+
+
+@pytest.mark.parametrize("declared", [False, True])
+def test_own_dump_is_called_under_a_validator(declared) -> None:
+    same = AfterValidator(lambda value: value)
+    with Harness(returning(Annotated[Trimmed, same], Trimmed()), declared=declared) as tools:
+        assert tools.call("give") == {"name": "ann"}
+    pair = Annotated[tuple[Trimmed, Trimmed], same]
+    with Harness(returning(pair, (Trimmed(), Trimmed())), declared=declared) as tools:
+        assert tools.call("give") == ({"name": "ann"}, {"name": "ann"})
+
+
+def test_path_to_a_hidden_field_is_refused() -> None:
+    class Named(BaseModel):
+        name: str = Field(validation_alias=AliasPath("accounts", 0, "name"))
+
+    class Leaking(BaseModel):
+        token: str = Field(validation_alias=AliasPath("accounts", 0, "token"))
+
+    with Harness(returning(Named, SimpleNamespace(accounts=[Stored()]))) as tools:
+        assert tools.call("give") == {"name": "ann"}
+    with (
+        Harness(returning(Leaking, SimpleNamespace(accounts=[Stored()]))) as tools,
+        pytest.raises(errors.InvalidResultError, match="`token`, which Stored excludes"),
+    ):
+        tools.call("give")
+
+
+def test_validator_that_copies_its_input_gets_no_hidden_field() -> None:
+    class Copying(BaseModel, extra="allow"):
+        @model_validator(mode="before")
+        @classmethod
+        def copied(cls, account):
+            return dict(account)
+
+    with Harness(returning(Copying, Stored())) as tools:
+        assert tools.call("give") == {"name": "ann"}

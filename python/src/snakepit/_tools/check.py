@@ -70,15 +70,17 @@ class Checker:
         validator = engine.validator_of(ArgumentCompiler().whole(self.node))
         return validator.validate_python  # type: ignore[no-any-return]
 
-    def _with_later_items(self, found: list[Misfit], sent: sending.Sending) -> Iterator[Misfit]:
+    def _with_later_items(self, found: Iterator[Misfit], sent: sending.Sending) -> Iterator[Misfit]:
         """Goes on in each list and map, where the core has stopped at the first wrong item."""
-        for misfit, following in itertools.zip_longest(found, found[1:]):
+        each, ahead = itertools.tee(found)
+        for misfit, following in itertools.zip_longest(each, itertools.islice(ahead, 1, None)):
+            steps = misfit.steps.copy()  # the caller puts its own steps before them
             yield misfit
             still_open = [id(step[1]) for step in following.steps] if following else []
-            for depth, (holder, container, key) in reversed(list(enumerate(misfit.steps))):
+            for depth, (holder, container, key) in reversed(list(enumerate(steps))):
                 if isinstance(holder, Sequence | Map) and id(container) not in still_open:
                     for later in self._after(holder, container, key, sent):
-                        yield later.inside(misfit.steps[:depth])
+                        yield later.inside(steps[:depth])
 
     def _after(
         self, holder: Sequence | Map, container: Any, wrong: Any, sent: sending.Sending

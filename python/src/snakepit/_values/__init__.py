@@ -17,6 +17,7 @@ from snakepit._values.convert import LARGE, buffer_parts
 from snakepit._values.exact import SCALARS
 from snakepit._values.inplace import decode_views
 from snakepit._values.read import decoder
+from snakepit._values.snapshot import Origin
 from snakepit._values.write import DumpModel, Writer, with_its_type
 
 if TYPE_CHECKING:
@@ -70,12 +71,11 @@ def encode_parts(
     strict: bool,
     tables: bool,
     dump_model: DumpModel = None,
-    *,
-    plain_keys: bool = False,
+    origin: Origin = Origin.SHARED,
 ) -> Parts:
     """Encode as encode does, but without a copy of large bytes or a large array.
 
-    dump_model serializes pydantic's objects, and plain_keys is as for Writer.encode.
+    dump_model serializes pydantic's objects.
     """
     kind = type(value)
     if kind in SCALARS and (kind is not bytes or len(value) < LARGE):
@@ -87,7 +87,7 @@ def encode_parts(
         parts = buffer_parts(value)
         if parts is not None:
             return parts
-    return Writer(strict, tables, dump_model).encode(value, plain_keys=plain_keys)
+    return Writer(strict, tables, dump_model).encode(value, origin)
 
 
 def joined(parts: Parts) -> bytes:

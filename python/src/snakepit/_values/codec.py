@@ -13,6 +13,7 @@ from typing_extensions import override
 from snakepit import _values, errors
 from snakepit._values import codes
 from snakepit._values.convert import LARGE
+from snakepit._values.snapshot import Origin
 
 if TYPE_CHECKING:
     from collections.abc import Container, Sequence
@@ -53,7 +54,7 @@ class Codec(Protocol):
         *,
         strict: bool,
         dump_model: _values.DumpModel = None,
-        plain_keys: bool = False,
+        origin: Origin = Origin.SHARED,
     ) -> _values.Parts:
         """Encodes as encode does, without a copy of a large buffer where it can."""
         ...
@@ -85,9 +86,9 @@ class _Msgpack:
         *,
         strict: bool,
         dump_model: _values.DumpModel = None,
-        plain_keys: bool = False,
+        origin: Origin = Origin.SHARED,
     ) -> _values.Parts:
-        return _values.encode_parts(value, strict, self._tables, dump_model, plain_keys=plain_keys)
+        return _values.encode_parts(value, strict, self._tables, dump_model, origin)
 
     def join(self, chunks: Sequence[bytes]) -> bytes:
         count = len(chunks)
@@ -173,10 +174,10 @@ class _Json:
         *,
         strict: bool,
         dump_model: _values.DumpModel = None,
-        plain_keys: bool = False,
+        origin: Origin = Origin.SHARED,
     ) -> bytes:
         # The round trip through msgpack gives the same values that a msgpack caller gets.
-        parts = _values.encode_parts(value, strict, False, dump_model, plain_keys=plain_keys)
+        parts = _values.encode_parts(value, strict, False, dump_model, origin)
         travelled = _values.decode(_values.joined(parts))
         return msgspec.json.encode(_readable(travelled))
 

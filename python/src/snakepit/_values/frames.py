@@ -20,8 +20,6 @@ if TYPE_CHECKING:
 PANDAS: Final = "pandas"
 SERIES: Final = "pandas.Series"
 POLARS: Final = "polars"
-TABLE_DEPTH: Final = 4
-"""How many lists a cell lies in, inside its table."""
 
 
 class Column(NamedTuple):

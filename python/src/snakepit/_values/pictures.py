@@ -35,12 +35,6 @@ wish: Final = contextvars.ContextVar[Wish | None]("snakepit.pictures", default=N
 """What the caller wants of the result that is being encoded."""
 
 
-def wants_images() -> bool:
-    """Tells whether the caller takes images as files."""
-    wanted = wish.get()
-    return wanted is not None and wanted.images
-
-
 def figure_once(value: Any, names: dict[Any, str]) -> dict[str, Any] | str | None:
     """Gives a figure as a file, or that file's name if names has it; None for any other value.
 

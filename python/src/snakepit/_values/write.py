@@ -17,6 +17,7 @@ from snakepit._values.convert import buffer_ext, simpler
 from snakepit._values.exact import EXACT, SCALARS, TOO_DEEP, Unencodable, text_ext
 from snakepit._values.frames import frame_of
 from snakepit._values.libraries import MAX_CLASSES, is_from, is_of_pydantic
+from snakepit._values.snapshot import Origin, snapshot
 from snakepit.errors import InvalidResultError
 
 if TYPE_CHECKING:
@@ -40,12 +41,23 @@ _COLLECTIONS: Final[dict[type, int]] = {
     frozenset: codes.FROZENSET,
 }
 _MAX_REPR: Final = 200
+_MAX_NESTING: Final = 8
+"""Each call of packb from its hook counts depth anew, so many of them would overflow the stack."""
 
 
 class Writer:
     """Encodes one value."""
 
-    __slots__ = ("_dump_model", "_failure", "_figures", "_options", "_reprs", "_strict", "_tables")
+    __slots__ = (
+        "_dump_model",
+        "_failure",
+        "_figures",
+        "_nesting",
+        "_options",
+        "_reprs",
+        "_strict",
+        "_tables",
+    )
 
     def __init__(
         self, strict: bool, tables: bool, dump_model: DumpModel = None, *, reprs: bool = False
@@ -55,21 +67,29 @@ class Writer:
         self._dump_model = dump_model
         self._reprs = reprs
         self._options = HANDS_BACK
+        self._nesting = 0
         self._figures: dict[Any, str] = {}  # the names of their files
         self._failure: BaseException | None = None
 
-    def encode(self, value: Any, *, plain_keys: bool = False) -> bytes:
-        """Encodes a value. plain_keys says that each key in it is one of msgpack's own scalars."""
-        if plain_keys:
+    def encode(self, value: Any, origin: Origin = Origin.SHARED) -> bytes:
+        """Encodes a value."""
+        value = with_its_type(value)
+        if origin is Origin.COPY_WITH_PLAIN_KEYS:
             self._options = _ANY_KEYS
         try:
-            return packb(with_its_type(value), self._handed_back, self._options)
-        except ormsgpack.MsgpackEncodeError:
+            if origin is not Origin.SHARED:
+                return packb(value, self._handed_back, self._options)
+            try:
+                return packb(value, None, self._options)
+            except ormsgpack.MsgpackEncodeError:
+                pass
+            return packb(snapshot(value), self._handed_back, self._options)
+        except (ormsgpack.MsgpackEncodeError, Unencodable, RecursionError):
             pass
         if self._failure is not None:
             raise self._failure
         self._figures.clear()
-        return packb(self._mended(with_its_type(value), [], set()), None, _ANY_KEYS)
+        return packb(self._mended(value, [], set()), None, _ANY_KEYS)
 
     def _handed_back(self, value: Any) -> Any:
         """Is ormsgpack's hook. ormsgpack discards what a hook raises, so this keeps it."""
@@ -78,14 +98,12 @@ class Writer:
             write = EXACT.get(kind)
             if write is not None:
                 return write(value)
-            if kind is tuple:
-                return Ext(codes.TUPLE, packb([*value], self._handed_back, self._options))
             code = _COLLECTIONS.get(kind)
             if code is not None:
                 return self._collection(code, [*value])
             if kind is _Table:
-                return self._collection(codes.TABLE, value.parts)
-            return with_its_type(self._converted(value))
+                return self._collection(codes.TABLE, snapshot(value.parts))
+            return with_its_type(snapshot(self._converted(value)))
         except (Unencodable, ormsgpack.MsgpackEncodeError, RecursionError):
             raise
         except BaseException as e:
@@ -93,7 +111,13 @@ class Writer:
             raise
 
     def _collection(self, code: int, items: list[Any]) -> Ext:
-        return Ext(code, packb(items, self._handed_back, self._options))
+        if self._nesting >= _MAX_NESTING:
+            raise Unencodable(TOO_DEEP)
+        self._nesting += 1
+        try:
+            return Ext(code, packb(items, self._handed_back, self._options))
+        finally:
+            self._nesting -= 1
 
     def _converted(self, value: Any) -> Any:
         """Gives the simpler value that stands for a value."""

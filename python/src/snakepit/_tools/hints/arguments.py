@@ -45,9 +45,9 @@ def _strict(kind: str) -> Core:
     return {"type": kind, "strict": True}
 
 
-def _iso(kind: Any, **lengths: int) -> list[Core]:
+def _iso(kind: Any, **rules: object) -> list[Core]:
     """Gives the forms of a time. Python's own parser keeps pydantic's tzinfo out of the tool."""
-    return [_strict(kind.__name__), chain(TEXT | lengths, after(ANY, kind.fromisoformat))]
+    return [_strict(kind.__name__), chain(TEXT | rules, after(ANY, kind.fromisoformat))]
 
 
 _NATIVE_FORMS: Final[dict[Any, list[Core]]] = {
@@ -58,11 +58,11 @@ _NATIVE_FORMS: Final[dict[Any, list[Core]]] = {
     str: [instance(str)],
     bytes: [_strict("bytes")],
     dt.datetime: _iso(dt.datetime, max_length=160),
-    dt.date: _iso(dt.date, min_length=10, max_length=10),
+    dt.date: _iso(dt.date, pattern=r"^[0-9]{4}-[0-9]{2}-[0-9]{2}$"),
     dt.time: _iso(dt.time, max_length=160),
     dt.timedelta: [_strict("timedelta")],
     decimal.Decimal: [instance(decimal.Decimal), chain(TEXT, {"type": "decimal"})],
-    uuid.UUID: [instance(uuid.UUID), chain(TEXT, {"type": "uuid"})],
+    uuid.UUID: [instance(uuid.UUID), chain(TEXT | {"max_length": 36}, {"type": "uuid"})],
 }
 _INT_AS_KEY: Final = chain(TEXT | {"pattern": r"^(0|-?[1-9][0-9]*)$"}, {"type": "int"})
 _PAIRS: Final = after(
@@ -177,7 +177,10 @@ class ArgumentCompiler(Compiler):
         return made | read_by(name, (field.key, *field.aliases))
 
     def _union(self, node: OneOf) -> Core:
-        """A value keeps a type that it has, and otherwise gets the first option that fits."""
+        """A value keeps a type that it has, and otherwise gets the first option that fits.
+
+        The classes with fields count as one option, and pydantic chooses among them.
+        """
         options = [option for option in node.options if option.name != "null"]
         rivals = [] if node.is_in_order else [o for o in options if has_fields(o)]
         arrays = [option for option in options if isinstance(option, Leaf) and option.casts]
@@ -283,7 +286,7 @@ def _chosen_once(node: OneOf, value: Any, validate: Any) -> Any:
         try:
             chosen[key] = value, validate(value)
         except engine.library().ValidationError as e:
-            chosen[key] = value, misfits_of(e, node, value)[0]
+            chosen[key] = value, next(misfits_of(e, node, value))
     made = chosen[key][1]
     if isinstance(made, Misfit):
         raise engine.refusal(made)

@@ -126,14 +126,26 @@ def with_names(fields: Core, *, skips: Callable[[Core], bool] = lambda _: False)
         for path in alias_paths(field)
         if path[0] != name and path[0] in named and name not in taken
     ]
-    return engine.before(functools.partial(_unless_unclear, unclear), fields) if unclear else fields
+    if not unclear:
+        return fields
+    aliases = {
+        name: next((path[0] for path in alias_paths(field) if not path[1:]), name)
+        for name, field in named.items()
+    }
+    read = functools.partial(_by_aliases, unclear, aliases, taken - named.keys())
+    return engine.before(read, fields)
 
 
-def _unless_unclear(keys: list[tuple[str, str]], value: Any) -> Any:
-    for name, alias in keys if type(value) is dict else ():
+def _by_aliases(
+    unclear: list[tuple[str, str]], aliases: dict[str, str], only_aliases: set[str], value: Any
+) -> Any:
+    """Renames the keys of a value that was written by names, as the SDK writes an instance."""
+    for name, alias in unclear if type(value) is dict else ():
         if name in value and alias in value:
+            if only_aliases.isdisjoint(value):
+                return {aliases.get(key, key): item for key, item in value.items()}
             what = f"has the key {alias!r}, which is one field's name and the alias of {name!r}"
-            raise engine.refusal(Misfit(what + "; use only aliases"))
+            raise engine.refusal(Misfit(what + "; use only names, or only aliases"))
     return value
 
 

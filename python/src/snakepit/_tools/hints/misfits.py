@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
 _OPTION: Final = LABEL + "option"
 _UNKNOWN_KEY: Final = ("extra_forbidden", "unexpected_keyword_argument", "invalid_key")
+_MAX_ERRORS: Final = 200
+"""Each unknown key is an error, so their number is the caller's choice."""
 _KEY: Final = "[key]"
 """Ends the location of an error in a map's key."""
 
@@ -30,14 +32,15 @@ def option_label(union: OneOf, option: Node) -> str:
     return "\0".join((_OPTION, union.name, option.name, str(union.options.index(option))))
 
 
-def misfits_of(failure: Any, root: Node, value: Any) -> list[Misfit]:
+def misfits_of(failure: Any, root: Node, value: Any) -> Iterator[Misfit]:
     """Reads a ValidationError. Of a union's errors it keeps those of the nearest option."""
-    errors = [
+    errors = (
         error | {"loc": [part for part in error["loc"] if part != LABEL]}
         for error in failure.errors(include_url=False)
         if SILENT not in error["loc"] and error["type"] != "default_factory_not_called"
-    ]
-    return [_misfit(error, root, value) for error in _nearest(errors)]
+    )
+    first = [*itertools.islice(errors, _MAX_ERRORS)]
+    return (_misfit(error, root, value) for error in _nearest(first))
 
 
 def _is_option(part: object) -> bool:

@@ -13,10 +13,11 @@ from typing import TYPE_CHECKING, Any, Final
 from snakepit._tools.hints import engine, sending
 from snakepit._tools.hints.compiler import with_names
 from snakepit._tools.hints.configured import Configured
-from snakepit._tools.hints.coreschema import Core, is_encoding, with_children
+from snakepit._tools.hints.coreschema import Core, inside, is_encoding, with_children
 from snakepit._tools.hints.engine import TEXT, chain, converted, first_of, instance
 from snakepit._tools.hints.instanceschema import Place, closed_classes, is_made, nodes_for
 from snakepit._tools.hints.node import Misfit
+from snakepit._tools.hints.owninit import with_own_init
 from snakepit._tools.hints.scalars import KINDS, Scalar, without_numpy
 
 if TYPE_CHECKING:
@@ -57,7 +58,9 @@ class ModelArguments:
         if made["type"] == "is-instance":
             options = [self._compile(n) for n in nodes_for(made, place) if is_made(n)]
             return first_of(made, *options) if options else made
-        return _with_forms(made, config)
+        if made["type"] == "default" and _checks_text_as_bytes(part, config):
+            return made | {"default": made["default"].encode()}  # it's no base64
+        return with_own_init(_with_forms(made, config))
 
     def _fields(self, fields: Core, config: Core) -> Core:
         kind = config.get("cls")
@@ -82,6 +85,15 @@ class ModelArguments:
         # pydantic would check an Iterable lazily, and it could then be read only once.
         made = chain(self._compile(node), *([] if own["type"] == "generator" else [own]))
         return field | {"schema": inner | {"schema": made} if has_default else made}
+
+
+def _checks_text_as_bytes(default: Core, config: Core) -> bool:
+    """Recognizes a text that is validated as the default of a field for bytes."""
+    is_validated = default.get("validate_default", config.get("validate_default"))
+    if not is_validated or type(default.get("default")) is not str:
+        return False
+    kinds = {part["type"] for part in inside(default)}
+    return "bytes" in kinds and "str" not in kinds
 
 
 def _with_forms(part: Core, config: Core) -> Core:

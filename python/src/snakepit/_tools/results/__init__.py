@@ -13,8 +13,10 @@ encoded, fails the call with ``invalid_result`` and the value's path.
 
 Go and Python get each value with its own type. A secret of pydantic is masked for every caller.
 Your serializers that are only for JSON run for HTTP, MCP and tokens, and for a Go caller that asks
-with ``snakepit.Declared()``. Nothing else differs between callers. A wrapping serializer can count
-on JSON from its handler only if it has ``when_used="json"``.
+with ``snakepit.Declared()``. They run for all callers if a result can't be encoded without them,
+and if a job or a call with an id gives a model in the place of another class. Nothing else differs
+between callers. A wrapping serializer can count on JSON from its handler only if it has
+``when_used="json"``.
 
 - An instance of the declared model or dataclass, or of a subclass, isn't validated again. It gives
   the declared fields, with computed fields and without excluded ones. What its own model excludes
@@ -32,7 +34,8 @@ on JSON from its handler only if it has ``when_used="json"``.
   ``Discriminator`` chooses, or else to the one whose fields it fills best. Under ``User | dict``, a
   dict that ``User`` validates gets only the fields of ``User``.
 - A model for a hint without fields, such as ``Any`` or ``dict``, has all fields of its own class.
-- If a model overrides ``model_dump``, callers get what that method gives.
+- If a model overrides ``model_dump``, callers get what that method gives. As in pydantic, it isn't
+  called for a model that is a field of another model.
 - An instance of a SQLModel table is loaded again after a commit. If its database session is closed,
   the call fails.
 

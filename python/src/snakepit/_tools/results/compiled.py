@@ -18,6 +18,7 @@ from snakepit._tools.results.serializer import Form, Rewriter, Traits
 from snakepit._tools.results.validator import validation_of
 from snakepit._values import expired
 from snakepit._values.libraries import MAX_CLASSES
+from snakepit._values.snapshot import Origin
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -44,6 +45,13 @@ class Compiled:
         """Compiles a hint."""
         return cls(node, ResultCompiler(checks=checks).whole(node), aliases=aliases)
 
+    @property
+    def origin(self) -> Origin:
+        """What is known of that which dump gives. Validation copies all but the open parts."""
+        if self.traits.has_plain_keys:
+            return Origin.COPY_WITH_PLAIN_KEYS
+        return Origin.COPY if self.traits.needs_dump else Origin.SHARED
+
     def validate(self, value: Any, form: Form) -> Any:
         """Gives a value the hint's types.
 
@@ -54,7 +62,7 @@ class Compiled:
         try:
             return self._validation(value)
         except engine.library().ValidationError as e:
-            raise misfits_of(e, self._node, value)[0] from None
+            raise next(misfits_of(e, self._node, value)) from None
         except (errors.Error, RecursionError, Misfit):
             raise
         except Exception as e:  # the author's validators and iterators raise anything
@@ -182,9 +190,12 @@ def _by_own_dump(declared: Any, form: Form, aliases: bool, model: Any) -> Any:
     ours = types.SimpleNamespace(to_python=to_python, to_json=to_json)
     vars(twin)["__pydantic_serializer__"] = ours
     try:
-        return twin.model_dump(**{"by_alias": True} if aliases else {})
+        dumped = twin.model_dump(**{"by_alias": True} if aliases else {})
     except (Misfit, errors.Error):
         raise
     except Exception as e:  # the author's code raises anything
         msg = f"its model_dump has raised {type(e).__name__}: {str(e)[:500]}"
         raise Misfit(msg) from e
+    if type(dumped) is dict:  # it may have been made of vars(self)
+        return {key: item for key, item in dumped.items() if item is not ours}
+    return dumped

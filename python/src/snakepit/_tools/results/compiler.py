@@ -23,7 +23,7 @@ from snakepit._tools.hints.classes import Made
 from snakepit._tools.hints.compiler import Compiler, read_by
 from snakepit._tools.hints.constraints import Constrained
 from snakepit._tools.hints.containers import FixedTuple, Map, Sequence
-from snakepit._tools.hints.coreschema import has_own_dump
+from snakepit._tools.hints.coreschema import has_own_dump, with_children
 from snakepit._tools.hints.engine import ANY, chain, converted, first_of, instance
 from snakepit._tools.hints.instanceschema import Place, nodes_for
 from snakepit._tools.hints.models import Validated
@@ -204,9 +204,23 @@ class ResultCompiler(Compiler):
         schema = self._embedded(node, lambda part: self._filtering(part, Place.of(node)))
         if node.is_annotated and node.serializes and not unfiltered.validator_in(node.hint):
             return engine.around(schema, functools.partial(_unless_it_reads_only_input, node))
-        if has_own_dump(node.kind) and node.kind is not self._own_class:
-            return chain(schema) | {"serialization": OWN_DUMP | {"cls": node.kind}}
+        if node.is_annotated:
+            return schema if node.serializes else self._with_own_dumps(schema)
+        return self._dumped_by(node.kind, schema)
+
+    def _dumped_by(self, kind: Any, schema: Core) -> Core:
+        if has_own_dump(kind) and kind is not self._own_class:
+            return chain(schema) | {"serialization": OWN_DUMP | {"cls": kind}}
         return schema
+
+    def _with_own_dumps(self, part: Core) -> Core:
+        """Finds the outermost models in an annotated hint, whose model_dump is to be called."""
+        inner = self._definitions.get(part.get("schema_ref", ""), part)
+        while inner is not part and inner["type"].startswith("function-") and "schema" in inner:
+            inner = inner["schema"]
+        if inner["type"] == "model":
+            return self._dumped_by(inner["cls"], part)
+        return with_children(part, self._with_own_dumps)
 
     def _filtering(self, part: Core, place: Place) -> Core:
         """Gives a serializer to each class that pydantic doesn't know, such as Collection[User]."""

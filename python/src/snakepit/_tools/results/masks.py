@@ -11,6 +11,7 @@ import copy
 import dataclasses
 import functools
 import types
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final, get_args
 
 import msgspec
@@ -50,6 +51,32 @@ def shown_object(value: Any, names: Iterable[str]) -> Any:
 def shown_fields(value: Any, names: Iterable[str]) -> dict[str, Any]:
     """Reads the attributes of a model as its own class would send them."""
     return attributes(shown_object(value, names), names)
+
+
+def unless_on_path(declared: Any, paths: list[list[Any]], value: Any) -> Any:
+    """Gives a value, unless an AliasPath leads to a field that a model on its way hides.
+
+    Raises:
+        Misfit: one does.
+    """
+    for first, *rest in () if type(value) is declared else paths:
+        part = _step(value, first)
+        for key in rest:
+            kind: Any = type(part)
+            if key in _hidden(kind, object):
+                msg = f"an AliasPath reads `{key}`, which {kind.__name__} excludes or masks"
+                raise Misfit(msg)
+            part = _step(part, key)
+    return value
+
+
+def _step(value: Any, key: Any) -> Any:
+    if isinstance(value, Mapping):
+        return value.get(key)
+    if isinstance(key, str):
+        return getattr(value, key, None)
+    is_there = isinstance(value, list | tuple) and -len(value) <= key < len(value)
+    return value[key] if is_there else None
 
 
 def shown_instance(declared: Any, value: Any, dump: Callable[[Any], Any]) -> Any:

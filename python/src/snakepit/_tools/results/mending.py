@@ -112,7 +112,7 @@ def _mended(
                 return serialize(converted)
         misfit = Misfit(f"a field holds a `{type(value).__name__}`, which its hint doesn't allow")
     except core.ValidationError as e:
-        misfit = misfits_of(e, Anything(), value)[0]
+        misfit = next(misfits_of(e, Anything(), value))
     if takes_scalars and _has_only_scalars(value):
         return value
     misfit.culprit = name, value

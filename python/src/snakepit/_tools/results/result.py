@@ -21,6 +21,7 @@ from snakepit._values.codec import as_json_text, both_forms, for_every_reader
 from snakepit._values.collector import uncollected
 from snakepit._values.libraries import imported
 from snakepit._values.pictures import Wish, wish
+from snakepit._values.snapshot import Origin
 
 if TYPE_CHECKING:
     from snakepit._values import Parts
@@ -58,7 +59,7 @@ class _Asked(msgspec.Struct, gc=False):
         compiled is None if the hint leaves the value as it is.
         """
         if self.codec.keeps_both:
-            own = self._in_form(Form.OWN, compiled, given, valid)
+            own = self._in_own_form(compiled, given, valid)
             if Compiled.has_met_json_code:
                 own = _values.joined(own)
                 declared = _values.joined(self._in_form(Form.DECLARED, compiled, given, valid))
@@ -69,16 +70,27 @@ class _Asked(msgspec.Struct, gc=False):
             text = compiled.json(valid)
             if text is not None:
                 return as_json_text(text)
-        return self._in_form(Form.DECLARED if self.declared else Form.OWN, compiled, given, valid)
+        if self.declared:
+            return self._in_form(Form.DECLARED, compiled, given, valid)
+        return self._in_own_form(compiled, given, valid)
+
+    def _in_own_form(self, compiled: Compiled | None, given: Any, valid: Any) -> Parts:
+        """A value such as an ObjectId may have no other form than its serializer's for JSON."""
+        try:
+            return self._in_form(Form.OWN, compiled, given, valid)
+        except errors.InvalidResultError:
+            if not Compiled.has_met_json_code:
+                raise
+        return self._in_form(Form.DECLARED, compiled, given, valid)
 
     def _in_form(self, form: Form, compiled: Compiled | None, given: Any, valid: Any) -> Parts:
         dump_model = dump_model_for(form, self.knobs.aliases)
         dumped = valid if compiled is None else compiled.dump(valid, form)
-        plain_keys = compiled is not None and compiled.traits.has_plain_keys
+        origin = Origin.SHARED if compiled is None else compiled.origin
         if compiled is not None and self.knobs.whole:
-            dumped, plain_keys = dropped.with_undeclared(given, dumped, dump_model), False
+            dumped, origin = dropped.with_undeclared(given, dumped, dump_model), Origin.SHARED
         return self.codec.encode_parts(
-            dumped, strict=self.strict, dump_model=dump_model, plain_keys=plain_keys
+            dumped, strict=self.strict, dump_model=dump_model, origin=origin
         )
 
 
@@ -182,6 +194,7 @@ class Result:
                 figures.close(sent)
 
     def _encoded(self, value: Any, asked: _Asked) -> Parts:
+        before = standins.drained.set({})
         try:
             self._refuse_unsendable(value, asked.knobs)
             if self._is_settled(value, asked.may_be_json):
@@ -191,6 +204,8 @@ class Result:
             raise self._refusal(e) from e.__cause__
         except RecursionError:
             raise self._refusal(Misfit("it contains itself, or is nested too deep")) from None
+        finally:
+            standins.drained.reset(before)
 
     def _validated_and_encoded(self, value: Any, asked: _Asked) -> Parts:
         knobs = asked.knobs
@@ -200,12 +215,8 @@ class Result:
             self._compiled[knobs] = compiled
         if self._dropped is not None and not knobs.whole:
             self._dropped.sample(value)
-        before = standins.drained.set({})
-        try:
-            valid = compiled.validate(value, Form.DECLARED if asked.may_be_json else Form.OWN)
-            return asked.encoded(compiled, value, valid)
-        finally:
-            standins.drained.reset(before)
+        valid = compiled.validate(value, Form.DECLARED if asked.may_be_json else Form.OWN)
+        return asked.encoded(compiled, value, valid)
 
     def _refuse_unsendable(self, value: object, knobs: Knobs) -> None:
         # A refusal that was written for FastAPI mustn't reach its caller as a success.

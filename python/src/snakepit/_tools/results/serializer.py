@@ -55,6 +55,7 @@ _FUNCTIONS: Final = ("function-plain", "function-wrap")
 _OPEN: Final = ("any", "function-plain", "is-instance", "is-subclass", "callable")
 _WRAPPERS: Final = ("function-before", "function-after", "function-wrap", "custom-error")
 _CLASSES: Final = ("model", "dataclass")
+_SEQUENCES: Final = ("list", "tuple", "set", "frozenset", "deque")
 _MSGPACKS_KEYS: Final = ("str", "int", "bool")
 _JSONS_KEYS: Final = (*_MSGPACKS_KEYS, "uuid", "date")
 _NATIVE: Final = (*_JSONS_KEYS, "float", "decimal", "datetime", "time", "timedelta", "bytes")
@@ -112,6 +113,7 @@ class Rewriter:
         self._rivals: list[type] = []
         """The classes in the unions between the present part and its own class."""
         self._has_open_rival = any(map(self._is_union_with_open_option, inside(whole)))
+        self._has_instances = any(part["type"] in _CLASSES for part in inside(whole))
 
     def rewritten(self) -> Core:
         """Gives the schema for the serializer."""
@@ -154,6 +156,8 @@ class Rewriter:
             return bare | {"serialization": own}
         if own is not None and not own["type"].startswith("include-exclude"):
             return self._unwrapped(own)
+        if kind in _WRAPPERS and "function" in schema and is_authors(schema["function"]):
+            self.traits.has_plain_keys = False  # the validator may give anything
         if kind in _WRAPPERS or kind in ("default", "json"):
             return self._unwrapped(schema.get("schema", ANY))
         inner = {"lax-or-strict": "strict_schema", "json-or-python": "python_schema"}.get(kind)
@@ -272,7 +276,9 @@ class Rewriter:
             return self._map(schema)
         if kind in ("list", "set", "frozenset", "deque"):
             schema = {"items_schema": ANY} | schema
-        return with_children(schema, self._child)
+        made = with_children(schema, self._child)
+        may_drain = self._form is Form.JSON and self._has_instances and kind in _SEQUENCES
+        return self.through(_undrained, made) if may_drain else made
 
     def _child(self, schema: Core) -> Core:
         is_field = schema["type"].endswith("-field")  # of a named tuple
@@ -446,6 +452,13 @@ def mask_of(secret: Any) -> str:
     """Gives what pydantic shows for a secret."""
     shown = secret._display()  # noqa: SLF001  subclasses are documented to override it
     return shown.decode() if isinstance(shown, bytes) else str(shown)
+
+
+def _undrained(value: Any) -> Any:
+    """Keeps the items of an iterator in a field. pydantic would drain it, and only then fail."""
+    if type(value) is list or not isinstance(value, Iterator):
+        return value
+    return standins.listed_once(value)
 
 
 def _as_list(value: Any) -> Any:

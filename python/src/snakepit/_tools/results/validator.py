@@ -14,11 +14,17 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import Misfit, engine
 from snakepit._tools.hints.compiler import alias_paths, with_names
-from snakepit._tools.hints.coreschema import Core, inside, is_root_model, with_children
+from snakepit._tools.hints.coreschema import (
+    Core,
+    inside,
+    is_pydantics,
+    is_root_model,
+    with_children,
+)
 from snakepit._tools.hints.engine import ANY, by_class, chain, converted, first_of, instance
 from snakepit._tools.hints.node import got
 from snakepit._tools.hints.scalars import without_numpy
-from snakepit._tools.results import standins
+from snakepit._tools.results import masks, standins
 from snakepit._values.convert import text_of
 
 if TYPE_CHECKING:
@@ -86,11 +92,24 @@ def _with_every_entry(value: Any, validate: Callable[[Any], Any]) -> Any:
 
 def _record(made: Core, part: Core) -> Core:
     read = functools.partial(standins.as_fields, _keys_of(part), part["type"] == "model")
-    if part["type"] == "typed-dict":
-        return engine.handing_back(_DICT, read, made)
-    # A validator of the whole input may change its dict, which the tool may return again.
-    given = _DICT if part["schema"]["type"] in _FIELDS else engine.after(_DICT, dict.copy)
-    return engine.handing_back(first_of(instance(part["cls"]), given), read, made)
+    if part["type"] == "model" and part.get("config", {}).get("extra_fields_behavior") == "allow":
+        read = functools.partial(_without_any_hidden, read)
+    native = _DICT
+    if part["type"] != "typed-dict":
+        # A validator of the whole input may change its dict, which the tool may return again.
+        given = _DICT if part["schema"]["type"] in _FIELDS else engine.after(_DICT, dict.copy)
+        native = first_of(instance(part["cls"]), given)
+    paths = [path for field in _fields_of(part).values() for path in alias_paths(field) if path[1:]]
+    if paths:
+        unhidden = functools.partial(masks.unless_on_path, part.get("cls"), paths)
+        made = chain(converted(unhidden), made)
+    return engine.handing_back(native, read, made)
+
+
+def _without_any_hidden(read: Callable[[Any], Any], value: Any) -> Any:
+    """Reads for a model that allows extras, whose validator may copy all fields of another."""
+    kind = type(value)
+    return masks.shown_object(value, masks.fields_of(kind)) if is_pydantics(kind) else read(value)
 
 
 def _scalar(made: Core) -> Core:
@@ -111,12 +130,15 @@ def _reads_only_its_alias(field: Core) -> bool:
     return is_optional and [field.get("serialization_alias")] not in alias_paths(field)
 
 
+def _fields_of(record: Core) -> dict[str, Core]:
+    holder = next((part for part in inside(record) if part["type"] in _FIELDS), {})
+    listed = holder.get("fields", {})
+    return listed if isinstance(listed, dict) else {field["name"]: field for field in listed}
+
+
 def _keys_of(record: Core) -> list[str]:
     """Lists the keys that a class reads."""
-    listed = next((part for part in inside(record) if part["type"] in _FIELDS), {}).get(
-        "fields", {}
-    )
-    named = listed if isinstance(listed, dict) else {field["name"]: field for field in listed}
+    named = _fields_of(record)
     aliases = (path[0] for field in named.values() for path in alias_paths(field))
     return list(dict.fromkeys((*named, *aliases)))
 
