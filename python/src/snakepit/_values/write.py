@@ -35,6 +35,7 @@ HANDS_BACK: Final = (
 )
 # With this option, a date or a tuple as a key would lose its type without a call of the hook.
 _ANY_KEYS: Final = HANDS_BACK | ormsgpack.OPT_NON_STR_KEYS
+_TUPLE: Final = codes.TUPLE
 _COLLECTIONS: Final[dict[type, int]] = {
     tuple: codes.TUPLE,
     set: codes.SET,
@@ -95,9 +96,10 @@ class Writer:
         """Is ormsgpack's hook. ormsgpack discards what a hook raises, so this keeps it."""
         kind = type(value)
         try:
-            write = EXACT.get(kind)
-            if write is not None:
-                return write(value)
+            if kind in EXACT:
+                return EXACT[kind](value)
+            if kind is tuple and self._options == _ANY_KEYS:  # its hint has bounded the depth
+                return Ext(_TUPLE, packb([*value], self._handed_back, _ANY_KEYS))
             code = _COLLECTIONS.get(kind)
             if code is not None:
                 return self._collection(code, [*value])
