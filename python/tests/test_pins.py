@@ -75,14 +75,15 @@ def test_plugin_serves_with_a_pin_of_protobuf_alone(tmp_path, version):
 
 @pytest.mark.slow
 @pytest.mark.skipif(
-    sys.version_info >= (3, 14), reason="pydantic 2.10 has no build for this Python"
+    sys.version_info >= (3, 14), reason="pydantic 2.11 has no build for this Python"
 )
 def test_every_door_agrees_with_the_oldest_pydantic(tmp_path):
     """Needs the package index."""
-    install(tmp_path / "packages", [*OF_WIRE, "pydantic==2.10.0"])
+    install(tmp_path / "packages", [*OF_WIRE, "pydantic==2.11.0"])
     (core,) = metadata.distributions(name="pydantic_core", path=[str(tmp_path / "packages")])
     assert f"pydantic-core>={core.version.removesuffix('.0')}" in DEPENDENCIES
-    run_tests(tmp_path / "packages", "oldest", ["tests/test_every_door.py", "tests/test_hints.py"])
+    tests = ("every_door", "hints", "undeclared", "converted_results", "results", "result_masks")
+    run_tests(tmp_path / "packages", "oldest", [f"tests/test_{name}.py" for name in tests])
 
 
 def install(packages, pins):

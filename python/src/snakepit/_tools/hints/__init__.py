@@ -67,7 +67,7 @@ patterns of that hint. There ``$`` also matches before a final newline, and ``[[
 class.
 
 A validator that runs before a field's type, such as a ``BeforeValidator``, gets the value as it was
-sent. For bytes in JSON that is their base64. The SDK needs pydantic 2.10 or newer, if you use it.
+sent. For bytes in JSON that is their base64. The SDK needs pydantic 2.11 or newer, if you use it.
 
 Hints may be postponed or in quotes. An import under ``if TYPE_CHECKING:`` is run when the adapter
 starts; if it fails, that part of the hint takes any value. A name that is defined nowhere keeps the

@@ -18,8 +18,8 @@ from snakepit._tools.hints.node import Misfit
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-_OLDEST_PYDANTIC: Final = "2.10"
-_OLDEST_CORE: Final = (2, 27)  # which that pydantic has
+_OLDEST_PYDANTIC: Final = "2.11"
+_OLDEST_CORE: Final = (2, 33)  # which that pydantic has
 
 ANY: Final[Core] = {"type": "any"}
 TEXT: Final[Core] = {"type": "str", "strict": True}

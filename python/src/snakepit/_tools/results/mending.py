@@ -50,7 +50,9 @@ class MendingRewriter(Rewriter):
         is_tag = any(part["type"] == "literal" for part in inside(schema))
         takes_scalars = self._is_in_model and not is_tag and not self._has_secret(schema, set())
         mend = functools.partial(_mended, name, validation, takes_scalars)
-        return _around(mend, self.part(schema))
+        # Up to pydantic 2.12.0, a handler that has met a mismatch fails again. This gets a new one.
+        anew = _around(lambda value, serialize: serialize(value), self.part(schema))
+        return _around(mend, anew)
 
     @override
     def through(self, function: Callable[[Any], Any], then: Core) -> Core:
