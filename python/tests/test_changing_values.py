@@ -9,7 +9,7 @@ from snakepit import errors
 from test_results import result
 
 WHILE_IT_CHANGES = """
-import dataclasses, datetime as dt, sys, threading
+import dataclasses, datetime as dt, enum, sys, threading
 from typing import Any
 from pydantic import BaseModel
 from snakepit import tool
@@ -22,12 +22,15 @@ class Plain:
 class Model(BaseModel):
     log: Any
 
+class Colour(enum.Enum):
+    RED = "red"
+
 log, done = [], threading.Event()
 
 def refill():
     while not done.is_set():
         log.clear()
-        log.extend({{"at": dt.datetime(2020, 1, 1), "n": (str(i),)}} for i in range(300))
+        log.extend({{"item": {item}, "n": str(i)}} for i in range(300))
 
 @tool
 def recent() -> {hint}:
@@ -37,7 +40,7 @@ sys.setswitchinterval(1e-5)
 threading.Thread(target=refill).start()
 try:
     with Harness(recent) as tools:
-        for _ in range(150):
+        for _ in range(60):
             tools.call("recent")
 finally:
     done.set()
@@ -53,8 +56,9 @@ finally:
         ("Model", "Model(log=log)"),
     ],
 )
-def test_another_thread_may_change_a_result(hint, value) -> None:
-    source = WHILE_IT_CHANGES.format(hint=hint, value=value)
+@pytest.mark.parametrize("item", ["(dt.datetime(2020, 1, 1),)", "Colour.RED"])
+def test_another_thread_may_change_a_result(hint, value, item) -> None:
+    source = WHILE_IT_CHANGES.format(hint=hint, value=value, item=item)
     ran = subprocess.run([sys.executable, "-c", source], capture_output=True, check=False)  # noqa: S603
     assert (ran.returncode, ran.stderr) == (0, b"")
 

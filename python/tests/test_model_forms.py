@@ -15,22 +15,31 @@ class Upload(BaseModel):
     data: bytes
     at: dt.datetime
     name: str
+    parts: list[bytes | int] | None = Field(None, alias="Parts")
+    salt: bytes
     _size: int
 
     def __init__(self, **fields):
-        super().__init__(**{"name": "unnamed"} | fields)
+        super().__init__(**{"name": "unnamed", "salt": "abcd"} | fields)
         self._size = len(self.data)
 
 
 def test_model_with_its_own_init_reads_bytes_and_zones() -> None:
     @tool
     def store(upload: Upload):
-        return [upload.data, upload.at.tzinfo.key, upload.name, upload._size, list(vars(upload))]
+        return [
+            upload.data,
+            upload.at.tzinfo.key,
+            upload.name,
+            upload._size,
+            upload.parts,
+            upload.salt,
+        ]
 
     at = "2024-02-29T12:30:00+01:00[Europe/Berlin]"
     with Harness(store) as tools:
-        got = tools.call("store", upload={"data": "YQ==", "at": at})
-        assert got == [b"a", "Europe/Berlin", "unnamed", 1, ["data", "at", "name"]]
+        got = tools.call("store", upload={"data": "YQ==", "at": at, "parts": ["Yg==", 1]})
+        assert got == [b"a", "Europe/Berlin", "unnamed", 1, [b"b", 1], b"abcd"]
         with pytest.raises(errors.InvalidArgumentsError, match=r"\$\.upload\.at"):
             tools.call("store", upload={"data": "YQ==", "at": "soon"})
 

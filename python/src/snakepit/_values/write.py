@@ -33,6 +33,8 @@ HANDS_BACK: Final = (
     | ormsgpack.OPT_PASSTHROUGH_TUPLE
     | ormsgpack.OPT_PASSTHROUGH_UUID
 )
+RUNS_NO_PYTHON: Final = HANDS_BACK | ormsgpack.OPT_PASSTHROUGH_ENUM
+"""With these options and no hook, no other thread runs while ormsgpack reads a value."""
 # With this option, a date or a tuple as a key would lose its type without a call of the hook.
 _ANY_KEYS: Final = HANDS_BACK | ormsgpack.OPT_NON_STR_KEYS
 _TUPLE: Final = codes.TUPLE
@@ -81,7 +83,7 @@ class Writer:
             if origin is not Origin.SHARED:
                 return packb(value, self._handed_back, self._options)
             try:
-                return packb(value, None, self._options)
+                return packb(value, None, RUNS_NO_PYTHON)
             except ormsgpack.MsgpackEncodeError:
                 pass
             return packb(snapshot(value), self._handed_back, self._options)

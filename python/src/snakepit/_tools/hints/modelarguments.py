@@ -60,7 +60,8 @@ class ModelArguments:
             return first_of(made, *options) if options else made
         if made["type"] == "default" and _checks_text_as_bytes(part, config):
             return made | {"default": made["default"].encode()}  # it's no base64
-        return with_own_init(_with_forms(made, config))
+        made = _with_forms(made, config)
+        return with_own_init(made, _readers(config)) if made.get("custom_init") else made
 
     def _fields(self, fields: Core, config: Core) -> Core:
         kind = config.get("cls")
@@ -112,6 +113,13 @@ def _with_forms(part: Core, config: Core) -> Core:
     if kind in ("datetime", "time"):
         return first_of(part, chain(converted(functools.partial(_zoned, getattr(dt, kind))), part))
     return lax if is_strict and kind in _CONTAINERS else part
+
+
+def _readers(config: Core) -> dict[str, Callable[[Any], Any]]:
+    """Gives what reads the forms that pydantic doesn't know, by the type of their schema."""
+    read = (complex,) if "val_json_bytes" in config else (complex, bytes)
+    readers = {kind.__name__: functools.partial(_read, kind) for kind in read}
+    return {**readers, **{k.__name__: functools.partial(_zoned, k) for k in (dt.datetime, dt.time)}}
 
 
 def _read(kind: type, value: Any) -> Any:

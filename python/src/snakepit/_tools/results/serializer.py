@@ -23,8 +23,10 @@ from snakepit._tools.results.forjson import as_for_json, is_authors, is_only_for
 from snakepit._values import expired
 from snakepit._values.contents import Unfaithful
 from snakepit._values.convert import simpler
-from snakepit._values.exact import SCALARS
+from snakepit._values.exact import SCALARS, Unencodable
 from snakepit._values.libraries import is_of_pydantic, is_secret
+from snakepit._values.snapshot import snapshot
+from snakepit._values.write import RUNS_NO_PYTHON
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -197,14 +199,15 @@ class Rewriter:
 
     def _opened(self, value: Any) -> Any:
         """Serializes the classes in a value without a hint. pydantic would do that otherwise."""
-        return value if _packed(value) is not None else self._with_dumps(value)
+        plain = _plain(value)
+        return self._with_dumps(value) if plain is None else plain[0]
 
     def _with_dumps(self, value: Any) -> Any:
         kind: Any = type(value)
         if kind in SCALARS:
             return value
         if kind is dict:
-            return {key: self._with_dumps(item) for key, item in value.items()}
+            return {key: self._with_dumps(item) for key, item in value.copy().items()}
         if kind is list or kind is tuple:
             return kind(map(self._with_dumps, value))
         if is_of_pydantic(kind):
@@ -471,18 +474,27 @@ def _as_list(value: Any) -> Any:
     return value
 
 
-def _packed(value: Any) -> bytes | None:
-    """Has native code find out that a value has no class of its own inside; None if it has one."""
+def _plain(value: Any) -> tuple[Any, bytes] | None:
+    """Has native code find out that a value has no class of its own inside; None if it has one.
+
+    It gives the value with its msgpack, and a copy of it if other threads can run while it's read.
+    """
     try:
-        return ormsgpack.packb(value, None, _PLAIN_ONLY)
+        return value, ormsgpack.packb(value, None, RUNS_NO_PYTHON)
     except ormsgpack.MsgpackEncodeError:
+        pass
+    try:
+        copied = snapshot(value)
+        return copied, ormsgpack.packb(copied, None, _PLAIN_ONLY)
+    except (ormsgpack.MsgpackEncodeError, Unencodable):
         return None
 
 
 def _as_json(value: Any) -> Any:
-    packed = _packed(value)
-    if packed is None:
+    plain = _plain(value)
+    if plain is None:
         raise NeedsMsgpack
+    value, packed = plain
     # These bytes begin msgpack's bin. pydantic would write its base64 in the alphabet for URLs.
     may_have_bytes = b"\xc4" in packed or b"\xc5" in packed or b"\xc6" in packed
     return msgspec.to_builtins(value) if may_have_bytes else value

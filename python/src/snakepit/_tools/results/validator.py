@@ -84,8 +84,9 @@ def _is_point(part: Core) -> bool:
 
 
 def _with_every_entry(value: Any, validate: Callable[[Any], Any]) -> Any:
-    valid = validate(value)
-    if len(valid) < len(value):
+    given = dict(value)  # another thread may add to it
+    valid = validate(given)
+    if len(valid) < len(given):
         raise engine.refusal(Misfit("two keys of the map are the same in the hint's type"))
     return valid
 
