@@ -175,9 +175,9 @@ func misfitsAreErrors(t *testing.T, c *hints.Client) {
 func strictRefusesAnUnknownField(t *testing.T, sp snakepit.Caller) {
 	t.Helper()
 	more := hints.EchoAnyArgs{V: map[string]any{"width": 1, "owner": nil, "depth": 2}}
-	_, err := snakepit.Call[hints.Box](t.Context(), sp, "echo_any", more, snakepit.Strict())
+	_, err := snakepit.Call[hints.Box](t.Context(), sp, "echo.any", more, snakepit.Strict())
 	fails(t, err, "$.depth: there's no such field")
-	_, err = snakepit.Call[hints.Box](t.Context(), sp, "echo_any", more)
+	_, err = snakepit.Call[hints.Box](t.Context(), sp, "echo.any", more)
 	must(t, err)
 }
 
