@@ -69,5 +69,7 @@ def test_every_form_of_a_value_gives_pydantics_json(base, name) -> None:
     row = {"x": value, "X": value, "secret": "s"}
     made = kind(**row)
     expected = made.model_dump(mode="json")
+    if name == "decimal":  # a field keeps its type
+        expected["x"] = Decimal(expected["x"])
     for form in made, row, SimpleNamespace(**row):
         assert sent(kind, form) == expected, form

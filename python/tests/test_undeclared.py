@@ -14,6 +14,7 @@ import pydantic
 import pydantic.v1
 import pytest
 from pydantic import BaseModel, Field, RootModel, create_model
+from pydantic_core import to_jsonable_python
 from typing_extensions import TypedDict
 
 from snakepit import errors, tool
@@ -117,7 +118,7 @@ def test_result_has_the_declared_fields_at_any_depth(seed):
                 continue
             raise
         assert "secret" not in repr(got), hint
-        assert got == want or in_named_tuple in wrappers, hint
+        assert to_jsonable_python(got) == want or in_named_tuple in wrappers, hint  # tuples stay
 
 
 STORED = UserInDB(**ROW)
