@@ -7,7 +7,7 @@ from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import engine
-from snakepit._tools.hints.coreschema import Core, with_children
+from snakepit._tools.hints.coreschema import Core, fields_by_name, with_children
 from snakepit._tools.hints.misfits import option_label
 from snakepit._tools.hints.node import Misfit
 from snakepit._tools.hints.scalars import Scalar
@@ -110,7 +110,7 @@ def with_names(fields: Core, *, skips: Callable[[Core], bool] = lambda _: False)
         skips: is true of a field that is read only by its aliases.
     """
     listed = fields["fields"]
-    named = listed if isinstance(listed, dict) else {field["name"]: field for field in listed}
+    named = fields_by_name(fields)
     taken = {path[0] for field in named.values() for path in alias_paths(field)}
     made = {
         name: field

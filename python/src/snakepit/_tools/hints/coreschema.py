@@ -11,6 +11,8 @@ if TYPE_CHECKING:
 
 Core: TypeAlias = dict[str, Any]
 
+WITH_FIELDS: Final = ("model-fields", "dataclass-args", "typed-dict")
+"""The types of the parts that list the fields of a class."""
 _CHILDREN: Final = (
     "schema",
     "items_schema",
@@ -55,6 +57,12 @@ def inside(schema: Core) -> Iterator[Core]:
     yield schema
     for child in children(schema):
         yield from inside(child)
+
+
+def fields_by_name(holder: Core) -> dict[str, Core]:
+    """Gives the fields of a part, which has them as a dict or as a list."""
+    listed = holder.get("fields", {})
+    return listed if isinstance(listed, dict) else {field["name"]: field for field in listed}
 
 
 def _changed(part: Any, change: Callable[[Core], Core]) -> Any:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from snakepit._tools.hints import engine, sending
 from snakepit._tools.hints.compiler import with_names
 from snakepit._tools.hints.configured import Configured
-from snakepit._tools.hints.coreschema import Core, inside, is_encoding, with_children
+from snakepit._tools.hints.coreschema import WITH_FIELDS, Core, inside, is_encoding, with_children
 from snakepit._tools.hints.engine import TEXT, chain, converted, first_of, instance
 from snakepit._tools.hints.instanceschema import Place, closed_classes, is_made, nodes_for
 from snakepit._tools.hints.node import Misfit
@@ -53,7 +53,7 @@ class ModelArguments:
         if part["type"] in ("model", "dataclass", "typed-dict"):
             config = part.get("config", {}) | {"cls": part.get("cls")}
         made = place.with_children(part, lambda child, inner: self._part(child, inner, config))
-        if made["type"] in ("model-fields", "dataclass-args", "typed-dict"):
+        if made["type"] in WITH_FIELDS:
             return self._fields(made, config)
         if made["type"] == "is-instance":
             options = [self._compile(n) for n in nodes_for(made, place) if is_made(n)]

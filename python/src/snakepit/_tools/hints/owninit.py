@@ -11,12 +11,18 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._tools.hints import engine
 from snakepit._tools.hints.compiler import alias_paths
-from snakepit._tools.hints.coreschema import Core, children, inside, is_encoding
+from snakepit._tools.hints.coreschema import (
+    WITH_FIELDS,
+    Core,
+    children,
+    fields_by_name,
+    inside,
+    is_encoding,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-_FIELDS: Final = ("model-fields", "dataclass-args", "typed-dict")
 _LISTS: Final = ("list", "set", "frozenset", "deque", "tuple")
 
 
@@ -35,12 +41,7 @@ def with_own_init(model: Core, readers: Mapping[str, Callable[[Any], Any]]) -> C
 
 
 def _has_aliases(part: Core) -> bool:
-    return part["type"] in _FIELDS and any(map(alias_paths, _by_name(part).values()))
-
-
-def _by_name(fields: Core) -> dict[str, Core]:
-    listed = fields["fields"]
-    return listed if isinstance(listed, dict) else {field["name"]: field for field in listed}
+    return part["type"] in WITH_FIELDS and any(map(alias_paths, fields_by_name(part).values()))
 
 
 class _Forms:
@@ -58,8 +59,8 @@ class _Forms:
             return self._readers[kind](value)
         if kind == "definition-ref":
             return self.read(self._definitions[schema["schema_ref"]], value)
-        if kind in _FIELDS:
-            return self._fields(_by_name(schema), value) if type(value) is dict else value
+        if kind in WITH_FIELDS:
+            return self._fields(fields_by_name(schema), value) if type(value) is dict else value
         if kind in _LISTS:
             return self._items(schema.get("items_schema", engine.ANY), value)
         if kind == "dict" and type(value) is dict:

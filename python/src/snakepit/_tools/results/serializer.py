@@ -16,7 +16,14 @@ import msgspec
 import ormsgpack
 
 from snakepit._tools.hints import Misfit, engine, fields
-from snakepit._tools.hints.coreschema import Core, children, inside, is_encoding, with_children
+from snakepit._tools.hints.coreschema import (
+    WITH_FIELDS,
+    Core,
+    children,
+    inside,
+    is_encoding,
+    with_children,
+)
 from snakepit._tools.hints.engine import ANY
 from snakepit._tools.results import masks, standins
 from snakepit._tools.results.forjson import as_for_json, is_authors, is_only_for_json
@@ -262,7 +269,7 @@ class Rewriter:
         kind = schema["type"]
         if kind in ("bytes", "complex"):
             self.traits.fits_json = False
-        if kind in ("model-fields", "dataclass-args", "typed-dict"):
+        if kind in WITH_FIELDS:
             return self._fields(schema)
         if kind in _CLASSES:
             self.traits.needs_dump = True

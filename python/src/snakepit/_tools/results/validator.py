@@ -15,7 +15,9 @@ from typing import TYPE_CHECKING, Any, Final
 from snakepit._tools.hints import Misfit, engine
 from snakepit._tools.hints.compiler import alias_paths, with_names
 from snakepit._tools.hints.coreschema import (
+    WITH_FIELDS,
     Core,
+    fields_by_name,
     inside,
     is_pydantics,
     is_root_model,
@@ -30,7 +32,6 @@ from snakepit._values.convert import text_of
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-_FIELDS: Final = ("model-fields", "dataclass-args", "typed-dict")
 _LISTS: Final = ("list", "tuple", "set", "frozenset", "deque")
 _KEYS_FROM_TEXTS: Final = ("int", "float", "bool", "decimal", "uuid", "date", "datetime", "enum")
 _LISTED: Final = by_class({kind: instance(kind) for kind in (list, tuple, set, frozenset)})
@@ -57,7 +58,7 @@ def _lenient(part: Core) -> Core:
 
 def _with_fallback(made: Core, part: Core) -> Core:
     kind = made["type"]
-    if kind in _FIELDS:
+    if kind in WITH_FIELDS:
         made = with_names(made, skips=_reads_only_its_alias)
     if kind in ("model", "dataclass", "typed-dict") and not is_root_model(made.get("cls")):
         return _record(made, part)
@@ -98,7 +99,7 @@ def _record(made: Core, part: Core) -> Core:
     native = _DICT
     if part["type"] != "typed-dict":
         # A validator of the whole input may change its dict, which the tool may return again.
-        given = _DICT if part["schema"]["type"] in _FIELDS else engine.after(_DICT, dict.copy)
+        given = _DICT if part["schema"]["type"] in WITH_FIELDS else engine.after(_DICT, dict.copy)
         native = first_of(instance(part["cls"]), given)
     paths = [path for field in _fields_of(part).values() for path in alias_paths(field) if path[1:]]
     if paths:
@@ -132,9 +133,9 @@ def _reads_only_its_alias(field: Core) -> bool:
 
 
 def _fields_of(record: Core) -> dict[str, Core]:
-    holder = next((part for part in inside(record) if part["type"] in _FIELDS), {})
-    listed = holder.get("fields", {})
-    return listed if isinstance(listed, dict) else {field["name"]: field for field in listed}
+    return fields_by_name(
+        next((part for part in inside(record) if part["type"] in WITH_FIELDS), {})
+    )
 
 
 def _keys_of(record: Core) -> list[str]:
