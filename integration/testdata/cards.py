@@ -4,7 +4,6 @@ from collections.abc import Iterator
 
 import pandas as pd
 from pydantic import BaseModel, field_serializer
-
 from snakepit import Context, tool
 
 

@@ -19,7 +19,7 @@ from sqlalchemy import orm
 from typing_extensions import TypedDict
 
 from cases.bodies import Cat, Dog, Image, Page, Pet, Photo
-from cases.calls import FAILED, case, differs, failing, good
+from cases.calls import case, differs, failing, good
 from cases.responses import ANN, User
 
 OTHER = "a dict or an object in a model's place"
