@@ -28,9 +28,9 @@ func TestFrameIsPrintedAsATable(t *testing.T) {
 		t.Fatal(err)
 	}
 	const want = "" +
-		"day                        n  text     7\n" +
-		"2024-02-29T00:00:00+00:00  1  a\uFFFD[2J b  {\"k\":true}\n" +
-		"other                      2  -        1.5\n"
+		"day                   n  text     7\n" +
+		"2024-02-29T00:00:00Z  1  a\uFFFD[2J b  {\"k\":true}\n" +
+		"other                 2  -        1.5\n"
 	if out.String() != want {
 		t.Errorf("got\n%swant\n%s", out.String(), want)
 	}
