@@ -7,7 +7,7 @@ import pytest
 from pydantic import BaseModel, Field
 
 from hinted import python_calls
-from snakepit import errors, tool
+from snakepit import File, errors, tool
 from snakepit.testing import Harness
 
 
@@ -89,3 +89,18 @@ def test_each_wrong_row_is_listed_once() -> None:
         tools.call("load", rows=[[{}] * 4] * 3)
     paths = [f"$.rows[{i}][{k}].id" for i in range(3) for k in range(4)]
     assert [fault.path for fault in refused.value.faults] == paths
+
+
+def test_file_in_a_model_refuses_an_unknown_key() -> None:
+    class Letter(BaseModel):
+        scan: File
+
+    @tool
+    def read(letter: Letter):
+        return letter.scan.content
+
+    scan = {"$file": "a", "content": "YQ=="}
+    with Harness(read) as tools:
+        assert tools.call("read", letter={"scan": scan}) == b"a"
+        with pytest.raises(errors.InvalidArgumentsError, match="unknown field `size`"):
+            tools.call("read", letter={"scan": scan | {"size": 1}})

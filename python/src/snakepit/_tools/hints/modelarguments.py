@@ -10,6 +10,7 @@ import datetime as dt
 import functools
 from typing import TYPE_CHECKING, Any, Final
 
+from snakepit._api.file import File
 from snakepit._tools.hints import engine, sending
 from snakepit._tools.hints.compiler import with_names
 from snakepit._tools.hints.configured import Configured
@@ -58,6 +59,8 @@ class ModelArguments:
         if made["type"] == "is-instance":
             options = [self._compile(n) for n in nodes_for(made, place) if is_made(n)]
             return first_of(made, *options) if options else made
+        if made["type"] == "function-before" and made["schema"].get("cls") is File:
+            return chain(converted(_with_only_keys_of_file), made)
         if made["type"] == "default" and _checks_text_as_bytes(part, config):
             return made | {"default": made["default"].encode()}  # it's no base64
         made = _with_forms(made, config)
@@ -86,6 +89,15 @@ class ModelArguments:
         # pydantic would check an Iterable lazily, and it could then be read only once.
         made = chain(self._compile(node), *([] if own["type"] == "generator" else [own]))
         return field | {"schema": inner | {"schema": made} if has_default else made}
+
+
+def _with_only_keys_of_file(value: Any) -> Any:
+    """Refuses what the schema of a File forbids, and its own validator would pass over."""
+    for key in value if type(value) is dict else ():
+        if key not in File.__struct_encode_fields__:
+            msg = f"Object contains unknown field `{str(key)[:64]}`"
+            raise Misfit(msg)
+    return value
 
 
 def _checks_text_as_bytes(default: Core, config: Core) -> bool:
