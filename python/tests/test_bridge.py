@@ -197,6 +197,15 @@ def test_environment_says_what_a_marker_tells(monkeypatch, detail, length, text)
     assert serialization.to_plain(Secretive()).get("__repr__") == text
 
 
+def test_marker_says_that_its_repr_has_raised(monkeypatch):
+    class Broken:
+        def __repr__(self):
+            raise RuntimeError("no text")
+
+    monkeypatch.setenv("SNAKEPIT_UNSERIALIZABLE_DETAIL", "repr_truncated")
+    assert serialization.to_plain(Broken())["__repr__"] == f"<repr failed for {__name__}.Broken>"
+
+
 def test_large_array_is_a_marker(monkeypatch):
     monkeypatch.setenv("SNAKEPIT_TOLIST_MAX_ELEMENTS", "3")
     assert serialization.to_plain(np.zeros((2, 2)))["__type__"] == "numpy.ndarray"

@@ -111,8 +111,9 @@ def marker_of(value: object) -> dict[str, object]:
     detail = os.environ.get("SNAKEPIT_UNSERIALIZABLE_DETAIL", "").strip().lower()
     if detail in ("type", "repr_truncated", "repr_redacted_truncated"):
         text = f"<unserializable {name}>"
-        with contextlib.suppress(Exception):  # the adapter's own __repr__
-            if detail != "type":
+        if detail != "type":
+            text = f"<repr failed for {name}>"
+            with contextlib.suppress(Exception):  # the adapter's own __repr__
                 text = repr(value)
         if "redacted" in detail:
             text = _SECRET.sub(r"\1<REDACTED>", text)
