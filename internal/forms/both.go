@@ -5,6 +5,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/identity"
+	"github.com/snakepit-go/snakepit/internal/msgpackhead"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
@@ -64,7 +65,7 @@ func (r Reader) choose(content []byte) (form []byte, ok bool) {
 	if count == 1 {
 		return all, len(all) > 0
 	}
-	own, declared, ok := cut(all)
+	own, declared, ok := msgpackhead.Cut(all)
 	if !ok || len(declared) == 0 {
 		return nil, false
 	}
@@ -77,18 +78,18 @@ func (r Reader) choose(content []byte) (form []byte, ok bool) {
 // hasTable reads one head after the other, also inside the extensions that are containers.
 func hasTable(data []byte) bool {
 	for {
-		h, ok := headOf(data)
+		h, ok := msgpackhead.Of(data)
 		if !ok {
 			return false
 		}
 		if msgpcode.IsExt(data[0]) {
-			switch data[h.size-1] {
+			switch data[h.Size-1] {
 			case codeTable:
 				return true
 			case codeTuple, codeSet, codeFrozenSet, codeMap:
-				h.content = 0
+				h.Content = 0
 			}
 		}
-		data = data[h.size+h.content:]
+		data = data[h.Size+h.Content:]
 	}
 }

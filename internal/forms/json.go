@@ -1,6 +1,9 @@
 package forms
 
-import "github.com/snakepit-go/snakepit/proto/errdefs"
+import (
+	"github.com/snakepit-go/snakepit/internal/msgpackhead"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
+)
 
 // JSON returns the text of a result or a chunk of a call with driver.FormJSON. Text that the worker has written
 // isn't checked. convert writes all else: a value without such text, and the other items of a list of chunks.
@@ -14,7 +17,7 @@ func JSON[Text ~[]byte](payload []byte, convert func([]byte) (Text, error)) (Tex
 	}
 	out := append(make([]byte, 0, len(payload)), '[')
 	for range count {
-		item, after, ok := cut(rest)
+		item, after, ok := msgpackhead.Cut(rest)
 		if !ok {
 			return nil, errdefs.New(errdefs.InvalidResult, "the list of chunks is malformed")
 		}
@@ -31,7 +34,7 @@ func JSON[Text ~[]byte](payload []byte, convert func([]byte) (Text, error)) (Tex
 
 func hasJSON(items []byte) bool {
 	for {
-		item, rest, ok := cut(items)
+		item, rest, ok := msgpackhead.Cut(items)
 		if !ok {
 			return false
 		}

@@ -2,10 +2,8 @@ package httpapi
 
 import (
 	"context"
-	"io"
 	"mime"
 	"net/http"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -75,17 +73,9 @@ func writeResult(w http.ResponseWriter, m driver.Message, wanted string) error {
 	}
 	text, err := forms.JSON(m.Payload, jsontool.Result)
 	if err == nil {
-		writeLine(w, text)
+		web.Write(w, typeJSON, text, []byte("\n")) // The text may be a part of a payload, so nothing is appended to it.
 	}
 	return err
-}
-
-// writeLine answers with JSON and a newline. The text may be a part of a payload, so nothing is appended to it.
-func writeLine(w http.ResponseWriter, text []byte) {
-	w.Header().Set("Content-Type", typeJSON)
-	w.Header().Set("Content-Length", strconv.Itoa(len(text)+1))
-	_, _ = w.Write(text) // An error says that the client has left
-	_, _ = io.WriteString(w, "\n")
 }
 
 // writeFile writes a result that is bytes or a file, and reports false for any other result.

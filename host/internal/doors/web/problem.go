@@ -143,11 +143,17 @@ func WriteJSON(w http.ResponseWriter, v any) error {
 	return err
 }
 
-// Write answers with content.
-func Write(w http.ResponseWriter, contentType string, content []byte) {
+// Write answers with content, which may come in parts.
+func Write(w http.ResponseWriter, contentType string, content ...[]byte) {
+	size := 0
+	for _, part := range content {
+		size += len(part)
+	}
 	w.Header().Set("Content-Type", contentType)
-	w.Header().Set("Content-Length", strconv.Itoa(len(content)))
-	_, _ = w.Write(content) //nolint:gosec // the caller names the type; an error says that the client has left
+	w.Header().Set("Content-Length", strconv.Itoa(size))
+	for _, part := range content {
+		_, _ = w.Write(part) //nolint:gosec // the caller names the type; an error says that the client has left
+	}
 }
 
 // WriteCached is Write with an ETag, by which a client can ask whether the content has changed.
