@@ -13,6 +13,7 @@ Core: TypeAlias = dict[str, Any]
 
 WITH_FIELDS: Final = ("model-fields", "dataclass-args", "typed-dict")
 """The types of the parts that list the fields of a class."""
+WITH_ITEMS: Final = ("list", "tuple", "set", "frozenset", "deque")
 _CHILDREN: Final = (
     "schema",
     "items_schema",

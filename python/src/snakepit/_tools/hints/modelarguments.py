@@ -14,7 +14,14 @@ from snakepit._api.file import File
 from snakepit._tools.hints import engine, sending
 from snakepit._tools.hints.compiler import with_names
 from snakepit._tools.hints.configured import Configured
-from snakepit._tools.hints.coreschema import WITH_FIELDS, Core, inside, is_encoding, with_children
+from snakepit._tools.hints.coreschema import (
+    WITH_FIELDS,
+    WITH_ITEMS,
+    Core,
+    inside,
+    is_encoding,
+    with_children,
+)
 from snakepit._tools.hints.engine import TEXT, chain, converted, first_of, instance
 from snakepit._tools.hints.instanceschema import Place, closed_classes, is_made, nodes_for
 from snakepit._tools.hints.node import Misfit
@@ -29,7 +36,8 @@ if TYPE_CHECKING:
 
 _TEXT_IN_JSON: Final = ("date", "datetime", "time", "timedelta", "decimal", "uuid", "fraction")
 _CONTAINERS: Final = (
-    *("list", "tuple", "set", "frozenset", "deque", "named-tuple", "ordered-dict", "counter"),
+    *WITH_ITEMS,
+    *("named-tuple", "ordered-dict", "counter"),
     *("model", "dataclass", "enum", "lax-or-strict"),
 )
 """In strict mode these would take only their own instances, which callers can't send."""

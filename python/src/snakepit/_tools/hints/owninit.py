@@ -7,12 +7,13 @@ would take base64 for the bytes of its text.
 from __future__ import annotations
 
 import functools
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from snakepit._tools.hints import engine
 from snakepit._tools.hints.compiler import alias_paths
 from snakepit._tools.hints.coreschema import (
     WITH_FIELDS,
+    WITH_ITEMS,
     Core,
     children,
     fields_by_name,
@@ -22,8 +23,6 @@ from snakepit._tools.hints.coreschema import (
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
-
-_LISTS: Final = ("list", "set", "frozenset", "deque", "tuple")
 
 
 def with_own_init(model: Core, readers: Mapping[str, Callable[[Any], Any]]) -> Core:
@@ -61,7 +60,7 @@ class _Forms:
             return self.read(self._definitions[schema["schema_ref"]], value)
         if kind in WITH_FIELDS:
             return self._fields(fields_by_name(schema), value) if type(value) is dict else value
-        if kind in _LISTS:
+        if kind in WITH_ITEMS:
             return self._items(schema.get("items_schema", engine.ANY), value)
         if kind == "dict" and type(value) is dict:
             entry = schema.get("values_schema", engine.ANY)

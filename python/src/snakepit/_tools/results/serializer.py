@@ -18,6 +18,7 @@ import ormsgpack
 from snakepit._tools.hints import Misfit, engine, fields
 from snakepit._tools.hints.coreschema import (
     WITH_FIELDS,
+    WITH_ITEMS,
     Core,
     children,
     inside,
@@ -64,7 +65,6 @@ _FUNCTIONS: Final = ("function-plain", "function-wrap")
 _OPEN: Final = ("any", "function-plain", "is-instance", "is-subclass", "callable")
 _WRAPPERS: Final = ("function-before", "function-after", "function-wrap", "custom-error")
 _CLASSES: Final = ("model", "dataclass")
-_SEQUENCES: Final = ("list", "tuple", "set", "frozenset", "deque")
 _MSGPACKS_KEYS: Final = ("str", "int", "bool")
 _JSONS_KEYS: Final = (*_MSGPACKS_KEYS, "uuid", "date")
 _NATIVE: Final = (*_JSONS_KEYS, "float", "decimal", "datetime", "time", "timedelta", "bytes")
@@ -287,7 +287,7 @@ class Rewriter:
         if kind in ("list", "set", "frozenset", "deque"):
             schema = {"items_schema": ANY} | schema
         made = with_children(schema, self._child)
-        may_drain = self._form is Form.JSON and self._has_instances and kind in _SEQUENCES
+        may_drain = self._form is Form.JSON and self._has_instances and kind in WITH_ITEMS
         return self.through(_undrained, made) if may_drain else made
 
     def _child(self, schema: Core) -> Core:

@@ -16,6 +16,7 @@ from snakepit._tools.hints import Misfit, engine
 from snakepit._tools.hints.compiler import alias_paths, with_names
 from snakepit._tools.hints.coreschema import (
     WITH_FIELDS,
+    WITH_ITEMS,
     Core,
     fields_by_name,
     inside,
@@ -32,7 +33,6 @@ from snakepit._values.convert import text_of
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-_LISTS: Final = ("list", "tuple", "set", "frozenset", "deque")
 _KEYS_FROM_TEXTS: Final = ("int", "float", "bool", "decimal", "uuid", "date", "datetime", "enum")
 _LISTED: Final = by_class({kind: instance(kind) for kind in (list, tuple, set, frozenset)})
 _DICT: Final = by_class({dict: instance(dict)})
@@ -62,11 +62,11 @@ def _with_fallback(made: Core, part: Core) -> Core:
         made = with_names(made, skips=_reads_only_its_alias)
     if kind in ("model", "dataclass", "typed-dict") and not is_root_model(made.get("cls")):
         return _record(made, part)
-    if kind in _LISTS:
+    if kind in WITH_ITEMS:
         checked = engine.handing_back(_LISTED, standins.as_items, made)
         return first_of(part | {"strict": True}, checked) if _is_point(part) else checked
     if kind == "dict":
-        has_lists = part.get("values_schema", ANY)["type"] in ("any", *_LISTS)
+        has_lists = part.get("values_schema", ANY)["type"] in ("any", *WITH_ITEMS)
         has_texts = part.get("keys_schema", ANY)["type"] == "str"
         read = functools.partial(standins.as_map, has_texts=has_texts, has_lists=has_lists)
         gate = _WITH_TEXTS if has_texts else _DICT
