@@ -1,11 +1,7 @@
 """Tools with one parameter x, for tests of type hints."""
 
-import contextlib
-import ctypes
 import json
 import sys
-import threading
-import time
 from collections.abc import Callable
 from typing import Any
 
@@ -44,18 +40,8 @@ def schema_of(hint: Any, **more: Any) -> dict[str, Any]:
     return found
 
 
-def _settle_async_exceptions() -> None:
-    """Raises one. After one was withdrawn, Python 3.11 loops in the next function it profiles."""
-    thread = ctypes.c_ulong(threading.get_ident())
-    with contextlib.suppress(InterruptedError):
-        ctypes.pythonapi.PyThreadState_SetAsyncExc(thread, ctypes.py_object(InterruptedError))
-        while True:
-            time.sleep(0)
-
-
 def python_calls(work: Callable[[], object]) -> int:
     """Counts the functions in Python that some work calls."""
-    _settle_async_exceptions()
     calls = []
     sys.setprofile(lambda _frame, event, _argument: calls.append(event == "call"))
     try:

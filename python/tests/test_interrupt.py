@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import socket
+import subprocess
+import sys
 import threading
 import time
 from collections.abc import Callable
@@ -162,6 +164,17 @@ def test_no_interrupt_follows_a_cancelled_that_the_sdk_raises(
         return "clean"
 
     assert run(token, body) == ("clean", None)
+
+
+def test_function_can_be_profiled_after_an_interrupt_was_withdrawn() -> None:
+    script = (
+        "import sys; from snakepit._calls import interrupt; interrupt._clear_async_exception();"
+        "sys.setprofile(lambda *_: None); print((lambda: 'ran')())"
+    )
+    done = subprocess.run(  # noqa: S603
+        [sys.executable, "-c", script], capture_output=True, timeout=60, check=True
+    )
+    assert done.stdout == b"ran\n"
 
 
 def test_anything_that_a_body_raises_is_caught(make_token: MakeToken) -> None:

@@ -291,10 +291,10 @@ def thread_token() -> Token:
     return Token(lambda: _set_async_exception(thread, Cancelled))
 
 
-def _set_async_exception(thread: int, kind: type[Cancelled] | None) -> bool:
+def _set_async_exception(thread: int, kind: type[BaseException]) -> bool:
     import ctypes  # noqa: PLC0415  workers with one slot don't need it
 
-    what = None if kind is None else ctypes.py_object(kind)
+    what = ctypes.py_object(kind)
     count: int = ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), what)
     return count == 1
 
@@ -320,5 +320,15 @@ def _interrupt_wait(thread: int) -> bool:
     return bool(count == 1)
 
 
+class _Withdrawn(BaseException):
+    """Takes the place of an asynchronous exception that mustn't be raised any more."""
+
+
 def _clear_async_exception() -> None:
-    _set_async_exception(threading.get_ident(), None)
+    """Replaces it. After one was only removed, Python 3.11 hangs in a function that it profiles."""
+    try:
+        _set_async_exception(threading.get_ident(), _Withdrawn)
+        while True:
+            pass  # Python raises it at the latest when this loop jumps back
+    except _Withdrawn:
+        return
