@@ -12,7 +12,8 @@ from typing import Any, Final
 from snakepit._values.codes import MAX_DEPTH
 from snakepit._values.exact import TOO_DEEP, Unencodable
 
-_has_no_container: Final = frozenset({dict, list, tuple}).isdisjoint
+_CONTAINERS: Final = frozenset({dict, list, tuple})
+_has_no_container: Final = _CONTAINERS.isdisjoint
 
 
 class Origin(enum.Enum):
@@ -33,14 +34,18 @@ def snapshot(value: Any, depth: int = 0) -> Any:
         Unencodable: the value is too deep, or contains itself.
     """
     kind = type(value)
-    if kind is not dict and kind is not list and kind is not tuple:
+    if kind not in _CONTAINERS:
         return value
     if depth >= MAX_DEPTH:
         raise Unencodable(TOO_DEEP)
-    made = value if kind is tuple else value.copy()
-    if _has_no_container(map(type, made.values() if kind is dict else made)):
-        return made
     if kind is dict:
-        return {key: snapshot(item, depth + 1) for key, item in made.items()}
+        entries = value.copy()
+        for key, item in entries.items():
+            if type(item) in _CONTAINERS:
+                entries[key] = snapshot(item, depth + 1)
+        return entries
+    made = value if kind is tuple else value.copy()
+    if _has_no_container(map(type, made)):
+        return made
     items = [snapshot(item, depth + 1) for item in made]
     return items if kind is list else tuple(items)

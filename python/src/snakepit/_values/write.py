@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import functools
 import re
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
@@ -96,18 +97,19 @@ class Writer:
 
     def _handed_back(self, value: Any) -> Any:
         """Is ormsgpack's hook. ormsgpack discards what a hook raises, so this keeps it."""
-        kind = type(value)
+        kind: Any = type(value)
         try:
+            if kind is tuple and self._options is _ANY_KEYS:  # its hint has bounded the depth
+                return Ext(_TUPLE, packb([*value], self._handed_back, _ANY_KEYS))
             if kind in EXACT:
                 return EXACT[kind](value)
-            if kind is tuple and self._options == _ANY_KEYS:  # its hint has bounded the depth
-                return Ext(_TUPLE, packb([*value], self._handed_back, _ANY_KEYS))
             code = _COLLECTIONS.get(kind)
             if code is not None:
                 return self._collection(code, [*value])
             if kind is _Table:
                 return self._collection(codes.TABLE, snapshot(value.parts))
-            return with_its_type(snapshot(self._converted(value)))
+            made = self._converted(value)
+            return with_its_type(made if _is_dumped_as_a_copy(kind) else snapshot(made))
         except (Unencodable, ormsgpack.MsgpackEncodeError, RecursionError):
             raise
         except BaseException as e:
@@ -252,6 +254,15 @@ class _Table:
 @functools.lru_cache(maxsize=MAX_CLASSES)
 def _may_be_frame_or_figure(kind: Any) -> bool:
     return any(is_from(kind, library) for library in ("pandas", "polars", "matplotlib", "numpy"))
+
+
+@functools.lru_cache(maxsize=MAX_CLASSES)
+def _is_dumped_as_a_copy(kind: Any) -> bool:
+    """Recognizes a model that pydantic's own serializer dumps, which makes each container anew."""
+    is_pydantics_dump = (
+        getattr(getattr(kind, "model_dump", None), "__module__", "") == "pydantic.main"
+    )
+    return is_pydantics_dump and is_of_pydantic(kind) and not dataclasses.is_dataclass(kind)
 
 
 def _are_scalars(values: Collection[Any]) -> bool:
