@@ -73,7 +73,7 @@ func writeResult(w http.ResponseWriter, m driver.Message, wanted string) error {
 	}
 	text, err := forms.JSON(m.Payload, jsontool.Result)
 	if err == nil {
-		web.Write(w, typeJSON, text, []byte("\n")) // The text may be a part of a payload, so nothing is appended to it.
+		web.WriteLine(w, typeJSON, text)
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -154,6 +155,13 @@ func Write(w http.ResponseWriter, contentType string, content ...[]byte) {
 	for _, part := range content {
 		_, _ = w.Write(part) //nolint:gosec // the caller names the type; an error says that the client has left
 	}
+}
+
+// WriteLine answers with a text, which it doesn't change, and a line end. That shares a write with the text's last part,
+// since each write wakes the client.
+func WriteLine(w http.ResponseWriter, contentType string, text []byte) {
+	last := len(text) - len(text)%partSize
+	Write(w, contentType, text[:last], slices.Concat(text[last:], []byte("\n")))
 }
 
 // WriteCached is Write with an ETag, by which a client can ask whether the content has changed.
