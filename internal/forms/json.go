@@ -32,6 +32,15 @@ func JSON[Text ~[]byte](payload []byte, convert func([]byte) (Text, error)) (Tex
 	return out, nil
 }
 
+// HasJSON reports whether the worker has written a payload's JSON, or that of some of its chunks.
+func HasJSON(payload []byte) bool {
+	if rest, _, isList := items(payload); isList {
+		return hasJSON(rest)
+	}
+	_, isText := extension(payload, codeJSON)
+	return isText
+}
+
 func hasJSON(items []byte) bool {
 	for {
 		item, rest, ok := msgpackhead.Cut(items)

@@ -27,6 +27,7 @@ type invocation struct {
 	newSession  driver.SessionID // the name of the session that the call begins; empty: it hasn't asked for one
 	key         string           // the idempotency key; may be empty
 	asksNothing bool             // the request's method has no way to ask a question
+	isToolCall  bool             // the result is that of tools/call, and no prompt or resource
 
 	task      string             // the id of the job, if the call is a task
 	hasOwnKey bool               // the client has chosen the task's key, and may give it to another call later
@@ -84,7 +85,7 @@ func (n *node) toolResult(t driver.OfferedTool, end *mcptool.End) *mcp.CallToolR
 }
 
 func (s *server) invocationOf(ctx context.Context, t driver.OfferedTool, p *mcp.CallToolParamsRaw) (in invocation, err error) {
-	in = invocation{tool: t, arguments: p.Arguments, seed: rand.Text(), state: p.RequestState, answers: p.InputResponses}
+	in = invocation{tool: t, arguments: p.Arguments, seed: rand.Text(), isToolCall: true, state: p.RequestState, answers: p.InputResponses}
 	if in.state != "" && clientOf(ctx).stateless {
 		in.seed = in.state
 	}

@@ -115,6 +115,9 @@ func requestOf(c *client, in invocation) (req driver.Request, err error) {
 		req.Session = c.session.hostSession(req.Pool)
 		req.Concurrent = true // MCP clients call several tools at once.
 	}
+	if in.isToolCall && !req.Named && !req.Resumable && !mcptool.ShowsMedia(in.tool.Tool) {
+		req.Form = driver.FormJSON
+	}
 	if parent, ok := c.meta["traceparent"].(string); ok {
 		req.Metadata["traceparent"] = parent
 	}

@@ -31,7 +31,7 @@ func CompactResult(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
 		return nil, err
 	}
 	result := &mcp.CallToolResult{Content: b.blocks}
-	if showsMedia(t) || (!IsStructured(t) && slices.ContainsFunc(b.blocks, isAttachment)) {
+	if ShowsMedia(t) || (!IsStructured(t) && slices.ContainsFunc(b.blocks, isAttachment)) {
 		return result, nil
 	}
 	same := builder{tool: t.Name, last: b.last}
@@ -43,7 +43,7 @@ func CompactResult(t driver.Tool, payload []byte) (*mcp.CallToolResult, error) {
 // CompactOutputSchema is [OutputSchema] for [CompactResult].
 func CompactOutputSchema(t driver.Tool) jsontool.Schema {
 	output := OutputSchema(t)
-	if output == nil || showsMedia(t) {
+	if output == nil || ShowsMedia(t) {
 		return nil
 	}
 	jsontool.Walk(output, func(part schema) {
@@ -56,8 +56,8 @@ func CompactOutputSchema(t driver.Tool) jsontool.Schema {
 	return output
 }
 
-// showsMedia reports whether a tool declares a picture, a file or a cell's outputs anywhere in its result.
-func showsMedia(t driver.Tool) bool {
+// ShowsMedia reports whether a tool declares a picture, a file or a cell's outputs anywhere in its result.
+func ShowsMedia(t driver.Tool) bool {
 	return slices.ContainsFunc([]string{`"x-image"`, `"$file"`, `"x-bundles"`}, func(mark string) bool { return strings.Contains(t.OutputSchema, mark) })
 }
 

@@ -71,3 +71,28 @@ func TestPlainResultKeepsItsStructuredContentAndItsHash(t *testing.T) {
 		t.Errorf("got %s, %v", structured, err)
 	}
 }
+
+func TestJSONOfAWorkerIsTextAndStructuredContent(t *testing.T) {
+	t.Parallel()
+	written := values.Ext{Code: 23, Data: []byte(`{"id":7}`)}
+	for want, result := range map[string]any{`{"id":7}`: written, `[{"id":7},1]`: []any{written, 1}} {
+		got, err := mcptool.CompactResult(driver.Tool{Name: "t"}, encoded(t, result))
+		if err != nil {
+			t.Fatal(err)
+		}
+		structured, _ := json.Marshal(got.StructuredContent)
+		if text := summary(got.Content...); text != want || string(structured) != `{"result":`+want+`}` {
+			t.Errorf("got %s and %s, want %s", text, structured, want)
+		}
+	}
+}
+
+func TestMalformedJSONOfAWorkerReachesNoMessage(t *testing.T) {
+	t.Parallel()
+	written := values.Ext{Code: 23, Data: []byte(`1},"isError":{"a":1`)}
+	for _, result := range []any{written, []any{written}, values.Ext{Code: 23}} {
+		if got, err := mcptool.CompactResult(driver.Tool{Name: "t"}, encoded(t, result)); err == nil {
+			t.Errorf("got %s", summary(got.Content...))
+		}
+	}
+}

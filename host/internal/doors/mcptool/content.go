@@ -10,10 +10,12 @@ import (
 	"strings"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
+	fastjson "github.com/segmentio/encoding/json"
 	"github.com/vmihailenco/msgpack/v5"
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
 
 	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/forms"
 	"github.com/snakepit-go/snakepit/internal/jsontool"
 	"github.com/snakepit-go/snakepit/internal/media"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -202,9 +204,12 @@ type conversion struct {
 // results are of the same value, so it keeps the last conversion.
 func (b *builder) convert(value []byte) ([]byte, error) {
 	if b.last.text == nil || !bytes.Equal(value, b.last.value) {
-		text, err := jsontool.Result(value)
+		text, err := forms.JSON(value, jsontool.Result)
 		if err != nil {
 			return nil, err
+		}
+		if forms.HasJSON(value) && !fastjson.Valid(text) { // It becomes a part of a message, to which a worker mustn't add.
+			return nil, errdefs.New(errdefs.InvalidResult, "the worker has written malformed JSON")
 		}
 		b.last = conversion{value, text, hasFiles(value)}
 	}

@@ -404,8 +404,6 @@ class Call:
 
     def _encode(self, value: object, result: Result) -> _values.Parts:
         request = self.request
-        if type(value) in result.exact_types and not request.codec.keeps_both:
-            return request.codec.encode_parts(value, strict=self.strict)
         return result.encode(
             value,
             request.codec,

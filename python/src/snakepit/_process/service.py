@@ -108,6 +108,7 @@ class WorkerService:
             aliases=settings.result_aliases,
             check=settings.check_results,
             whole=settings.whole_results,
+            max_payload=self.host.limits.max_payload,
         )
         return worker_pb2.AttachResponse(
             lane_token=self.host.token,

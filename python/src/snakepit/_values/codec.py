@@ -23,6 +23,7 @@ _MAX_INT_BITS: Final = 14_000
 """Python writes ints of at most 4300 digits."""
 _EXT32: Final = 0xC9
 _FIXARRAY: Final = 0x90
+JSON_TEXT_HEAD: Final = struct.Struct(">BIB")
 _FORMS_HEAD: Final = struct.Struct(">BIBB")
 """The head of the extension FORMS, and that of the array in it."""
 _split_pair: Final = msgspec.msgpack.Decoder(tuple[msgspec.Raw, msgspec.Raw]).decode
@@ -115,7 +116,7 @@ class _Kept(_Msgpack):
 
 def as_json_text(text: bytes) -> _values.Parts:
     """Wraps a result that is JSON already, for a codec with takes_json."""
-    head = struct.pack(">BIB", _EXT32, len(text), codes.JSON_TEXT)
+    head = JSON_TEXT_HEAD.pack(_EXT32, len(text), codes.JSON_TEXT)
     return (head, text) if len(text) >= LARGE else head + text
 
 

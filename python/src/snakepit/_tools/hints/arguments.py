@@ -47,7 +47,7 @@ def _strict(kind: str) -> Core:
 
 def _iso(kind: Any, **rules: object) -> list[Core]:
     """Gives the forms of a time. Python's own parser keeps pydantic's tzinfo out of the tool."""
-    return [_strict(kind.__name__), chain(TEXT | rules, after(ANY, kind.fromisoformat))]
+    return [_strict(kind.__name__), after(TEXT | rules, kind.fromisoformat)]
 
 
 _NATIVE_FORMS: Final[dict[Any, list[Core]]] = {

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import copy
 import functools
+import re
 import types
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 from snakepit import errors
 from snakepit._tools.hints import Misfit, Node, engine
@@ -18,12 +19,16 @@ from snakepit._tools.results.serializer import Form, Rewriter, Traits
 from snakepit._tools.results.validator import validation_of
 from snakepit._values import expired
 from snakepit._values.libraries import MAX_CLASSES
+from snakepit._values.plainjson import plain_json
 from snakepit._values.snapshot import Origin
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from snakepit._tools.hints.coreschema import Core
+
+_OLD_TIME_WITH_OFFSET: Final = re.compile(rb'T(?<="[01]\d\d\d-\d\d-\d\dT)[\d:.]+[+-]')
+"""Until 1972 some zones had seconds in their offsets, which pydantic would drop."""
 
 
 class Compiled:
@@ -77,7 +82,10 @@ class Compiled:
 
     def json(self, valid: Any) -> bytes | None:
         """Writes a validated value as JSON; None if it takes dump and the host to do that."""
-        if not self.traits.fits_json or self.traits.needs_mending:
+        traits = self.traits
+        if traits.is_open and not traits.needs_dump and traits.fits_json:
+            return plain_json(valid)
+        if traits.is_open or not traits.fits_json or traits.needs_mending:
             return None
         try:
             text: bytes = self._serializer(Form.JSON).to_json(
@@ -85,7 +93,8 @@ class Compiled:
             )
         except engine.library().PydanticSerializationError:
             return None
-        return text
+        may_have_times = traits.has_times or traits.has_open_parts
+        return None if may_have_times and _OLD_TIME_WITH_OFFSET.search(text) else text
 
     def dump(self, valid: Any, form: Form, options: dict[str, Any] | None = None) -> Any:
         """Gives the lists, dicts and scalars of a validated value. options are model_dump's.

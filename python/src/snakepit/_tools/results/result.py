@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import sys
 import types
 from collections.abc import AsyncIterable, Iterable
 from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_origin
@@ -17,10 +18,11 @@ from snakepit._tools.results.compiled import Compiled, dump_model_for
 from snakepit._tools.results.declared import ResultReader
 from snakepit._tools.results.serializer import Form
 from snakepit._values import figures
-from snakepit._values.codec import as_json_text, both_forms, for_every_reader
+from snakepit._values.codec import JSON_TEXT_HEAD, as_json_text, both_forms, for_every_reader
 from snakepit._values.collector import uncollected
 from snakepit._values.libraries import imported
 from snakepit._values.pictures import Wish, wish
+from snakepit._values.plainjson import plain_json
 from snakepit._values.snapshot import Origin
 
 if TYPE_CHECKING:
@@ -35,6 +37,7 @@ class Knobs(msgspec.Struct, frozen=True):
     check: bool = True
     whole: bool = False
     """The knob filter_results is off."""
+    max_payload: int = sys.maxsize
 
 
 DEFAULT_KNOBS: Final = Knobs()
@@ -47,6 +50,7 @@ class _Asked(msgspec.Struct, gc=False):
     knobs: Knobs
     strict: bool
     declared: bool
+    wants_files: bool
 
     @property
     def may_be_json(self) -> bool:
@@ -66,13 +70,20 @@ class _Asked(msgspec.Struct, gc=False):
                 if own != declared:
                     return both_forms(own, declared)
             return for_every_reader(own)
-        if compiled is not None and self.codec.takes_json and not self.knobs.whole:
-            text = compiled.json(valid)
-            if text is not None:
-                return as_json_text(text)
+        text = self._as_json(compiled, valid) if self.codec.takes_json else None
+        if text is not None and len(text) + JSON_TEXT_HEAD.size <= self.knobs.max_payload:
+            return as_json_text(text)  # a longer one may still fit as msgpack
         if self.declared:
             return self._in_form(Form.DECLARED, compiled, given, valid)
         return self._in_own_form(compiled, given, valid)
+
+    def _as_json(self, compiled: Compiled | None, valid: Any) -> bytes | None:
+        """The host finds no files in JSON, and a value without a hint may have some."""
+        if compiled is None:
+            return None if self.wants_files else plain_json(valid)
+        if self.knobs.whole or (self.wants_files and compiled.traits.has_open_parts):
+            return None
+        return compiled.json(valid)
 
     def _in_own_form(self, compiled: Compiled | None, given: Any, valid: Any) -> Parts:
         """A value such as an ObjectId may have no other form than its serializer's for JSON."""
@@ -178,10 +189,11 @@ class Result:
         Raises:
             InvalidResultError: the value doesn't fit.
         """
+        if type(value) in self.exact_types and not (codec.keeps_both or codec.takes_json):
+            return codec.encode_parts(value, strict=strict)
+        asked = _Asked(codec, knobs, strict, declared, wants_files=pictures is not None)
         if type(value) in self.exact_types:
-            parts = codec.encode_parts(value, strict=strict)
-            return for_every_reader(parts) if codec.keeps_both else parts
-        asked = _Asked(codec, knobs, strict, declared)
+            return asked.encoded(None, value, value)
         if pictures is None and not figures.may_exist():
             return uncollected(self._encoded, value, asked)
         sent = [] if sent_figures is None else sent_figures

@@ -68,6 +68,7 @@ _CLASSES: Final = ("model", "dataclass")
 _MSGPACKS_KEYS: Final = ("str", "int", "bool")
 _JSONS_KEYS: Final = (*_MSGPACKS_KEYS, "uuid", "date")
 _NATIVE: Final = (*_JSONS_KEYS, "float", "decimal", "datetime", "time", "timedelta", "bytes")
+_BIN8, _BIN16, _BIN32 = b"\xc4\xc5\xc6"  # as numbers, for which a search is five times as quick
 _PLAIN_ONLY: Final = ormsgpack.OPT_PASSTHROUGH_DATACLASS | ormsgpack.OPT_PASSTHROUGH_SUBCLASS
 
 
@@ -87,6 +88,12 @@ class Traits:
     """A serializer of the author does something else for JSON."""
     fits_json: bool = True
     """pydantic's JSON has the forms of proto/VALUES.md."""
+    is_open: bool = False
+    """The schema says nothing of the values in the result."""
+    has_open_parts: bool = False
+    """That holds for some part of the result."""
+    has_times: bool = False
+    """Some part is a datetime."""
     has_plain_keys: bool = True
     """Each key of the dump is one of msgpack's own scalars."""
     needs_mending: bool = False
@@ -127,7 +134,7 @@ class Rewriter:
     def rewritten(self) -> Core:
         """Gives the schema for the serializer."""
         root = self._unwrapped(self._whole["schema"])
-        self.traits.fits_json = not self._is_open(root)
+        self.traits.is_open = self._is_open(root)
         definitions = [self.part(part) | {"ref": ref} for ref, part in self._definitions.items()]
         return self._whole | {"schema": self.part(root), "definitions": definitions}
 
@@ -195,7 +202,7 @@ class Rewriter:
         return any(self._is_open(c[0] if isinstance(c, tuple) else c) for c in choices)
 
     def _open(self, schema: Core) -> Core:
-        self.traits.has_plain_keys = False
+        self.traits.has_plain_keys, self.traits.has_open_parts = False, True
         then = {"type": schema["type"]} if schema["type"] in ("list", "dict") else ANY
         prepare = _as_json if self._form is Form.JSON else self._opened
         made = self.through(prepare, then)
@@ -269,6 +276,7 @@ class Rewriter:
         kind = schema["type"]
         if kind in ("bytes", "complex"):
             self.traits.fits_json = False
+        self.traits.has_times |= kind == "datetime"
         if kind in WITH_FIELDS:
             return self._fields(schema)
         if kind in _CLASSES:
@@ -502,6 +510,6 @@ def _as_json(value: Any) -> Any:
     if plain is None:
         raise NeedsMsgpack
     value, packed = plain
-    # These bytes begin msgpack's bin. pydantic would write its base64 in the alphabet for URLs.
-    may_have_bytes = b"\xc4" in packed or b"\xc5" in packed or b"\xc6" in packed
+    # pydantic would write the base64 of bytes in the alphabet for URLs.
+    may_have_bytes = _BIN8 in packed or _BIN16 in packed or _BIN32 in packed
     return msgspec.to_builtins(value) if may_have_bytes else value
