@@ -78,4 +78,7 @@ def test_offset_with_seconds_is_left_to_the_host():
     old = dt.datetime(1880, 1, 2, 12, tzinfo=berlin)
     assert written(Event, Event(at=old)) is None
     assert written(Note, Note(details={"at": old})) is None
+    odd = dt.timezone(dt.timedelta(seconds=3208))
+    assert written(list[dt.time], [dt.time(1, tzinfo=odd)]) is None
+    assert written(list[dt.datetime | int], [dt.datetime(2026, 1, 2, tzinfo=odd)]) is None
     assert written(Event, Event(at=old.replace(year=2026))) == {"at": "2026-01-02T12:00:00+01:00"}

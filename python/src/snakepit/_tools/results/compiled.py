@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import copy
 import functools
-import re
 import types
-from typing import TYPE_CHECKING, Any, ClassVar, Final
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from snakepit import errors
 from snakepit._tools.hints import Misfit, Node, engine
@@ -26,9 +25,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from snakepit._tools.hints.coreschema import Core
-
-_OLD_TIME_WITH_OFFSET: Final = re.compile(rb'T(?<="[01]\d\d\d-\d\d-\d\dT)[\d:.]+[+-]')
-"""Until 1972 some zones had seconds in their offsets, which pydantic would drop."""
 
 
 class Compiled:
@@ -93,8 +89,7 @@ class Compiled:
             )
         except engine.library().PydanticSerializationError:
             return None
-        may_have_times = traits.has_times or traits.has_open_parts
-        return None if may_have_times and _OLD_TIME_WITH_OFFSET.search(text) else text
+        return text
 
     def dump(self, valid: Any, form: Form, options: dict[str, Any] | None = None) -> Any:
         """Gives the lists, dicts and scalars of a validated value. options are model_dump's.

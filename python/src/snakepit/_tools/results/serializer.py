@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import datetime as dt
 import enum
 import functools
 from collections.abc import Iterator, Mapping
@@ -69,7 +70,11 @@ _MSGPACKS_KEYS: Final = ("str", "int", "bool")
 _JSONS_KEYS: Final = (*_MSGPACKS_KEYS, "uuid", "date")
 _NATIVE: Final = (*_JSONS_KEYS, "float", "decimal", "datetime", "time", "timedelta", "bytes")
 _BIN8, _BIN16, _BIN32 = b"\xc4\xc5\xc6"  # as numbers, for which a search is five times as quick
-_PLAIN_ONLY: Final = ormsgpack.OPT_PASSTHROUGH_DATACLASS | ormsgpack.OPT_PASSTHROUGH_SUBCLASS
+_PLAIN_ONLY: Final = (
+    ormsgpack.OPT_PASSTHROUGH_DATACLASS
+    | ormsgpack.OPT_PASSTHROUGH_DATETIME
+    | ormsgpack.OPT_PASSTHROUGH_SUBCLASS
+)
 
 
 def through(function: Callable[[Any], Any], then: Core) -> Core:
@@ -92,8 +97,6 @@ class Traits:
     """The schema says nothing of the values in the result."""
     has_open_parts: bool = False
     """That holds for some part of the result."""
-    has_times: bool = False
-    """Some part is a datetime."""
     has_plain_keys: bool = True
     """Each key of the dump is one of msgpack's own scalars."""
     needs_mending: bool = False
@@ -276,7 +279,8 @@ class Rewriter:
         kind = schema["type"]
         if kind in ("bytes", "complex"):
             self.traits.fits_json = False
-        self.traits.has_times |= kind == "datetime"
+        if kind in ("datetime", "time") and self._form is Form.JSON:
+            return self.through(_with_offset_in_minutes, schema)
         if kind in WITH_FIELDS:
             return self._fields(schema)
         if kind in _CLASSES:
@@ -489,6 +493,22 @@ def _as_list(value: Any) -> Any:
     return value
 
 
+def _with_offset_in_minutes(value: Any) -> Any:
+    """Leaves a time to the host if its offset has seconds, which pydantic would drop."""
+    zone = getattr(value, "tzinfo", None)
+    if zone is not None and zone is not dt.UTC:
+        offset = value.utcoffset()
+        if offset and (offset.seconds % 60 or offset.microseconds):
+            raise NeedsMsgpack
+    return value
+
+
+def _only_times(value: Any) -> None:
+    if type(value) not in (dt.datetime, dt.date, dt.time):
+        raise NeedsMsgpack
+    _with_offset_in_minutes(value)
+
+
 def _plain(value: Any) -> tuple[Any, bytes] | None:
     """Has native code find out that a value has no class of its own inside; None if it has one.
 
@@ -500,7 +520,7 @@ def _plain(value: Any) -> tuple[Any, bytes] | None:
         pass
     try:
         copied = snapshot(value)
-        return copied, ormsgpack.packb(copied, None, _PLAIN_ONLY)
+        return copied, ormsgpack.packb(copied, _only_times, _PLAIN_ONLY)
     except (ormsgpack.MsgpackEncodeError, Unencodable):
         return None
 
