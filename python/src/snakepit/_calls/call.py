@@ -26,6 +26,7 @@ from snakepit._tools import check
 from snakepit._tools.results.result import DEFAULT_KNOBS, Knobs, Result
 from snakepit._tools.toolloop import call_in_loop
 from snakepit._values import figures
+from snakepit._values.codec import MSGPACK, TABLES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -258,6 +259,7 @@ class Call:
         """The host tools that the run of a cached tool has called."""
         self.sent_figures: list[Any] = []
         """They stay open until the call's end, since a stream may go on drawing into them."""
+        self._sends_plain = request.codec in (MSGPACK, TABLES)
         self._forks = _Forks.count
         self._host_calls: set[HostCall] = set()
         self._watchers: list[Callable[[], None]] = []
@@ -415,8 +417,12 @@ class Call:
         )
 
     def _encode_chunk(self, chunk: object, gathered: list[bytes] | None) -> bytes | None:
-        hint = self.tool.signature.result.of_chunks
-        data = _values.joined(chunk.data if type(chunk) is Encoded else self._encode(chunk, hint))
+        hint, data = self.tool.signature.result.of_chunks, None
+        if self._sends_plain and type(chunk) in hint.plain_types:
+            data = _values.encode_plain(chunk)
+        if data is None:
+            parts = chunk.data if type(chunk) is Encoded else self._encode(chunk, hint)
+            data = _values.joined(parts)
         if gathered is not None:
             gathered.append(data)
             self._gathered += len(data) + 8

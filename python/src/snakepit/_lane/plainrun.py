@@ -87,9 +87,10 @@ def _encoded(plain: PlainCall, value: Any) -> _values.Parts:
     if type(value) is Encoded:
         return value.data
     result = plain.tool.result
-    if type(value) in result.exact_types and not asked.form:
-        parts = _values.encode_parts(value, dispatcher.strict, False)
-    else:
+    parts: _values.Parts | None = None
+    if type(value) in result.plain_types and not asked.form:
+        parts = _values.encode_plain(value)
+    if parts is None:
         parts = result.encode(
             value,
             codec_for(asked),

@@ -12,13 +12,13 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 import ormsgpack
 
-from snakepit._values.codes import DecodeError, Marker
+from snakepit._values.codes import DecodeError, Marker, encoder
 from snakepit._values.convert import LARGE, buffer_parts
 from snakepit._values.exact import SCALARS
 from snakepit._values.inplace import decode_views
 from snakepit._values.read import decoder
 from snakepit._values.snapshot import Origin
-from snakepit._values.write import DumpModel, Writer, with_its_type
+from snakepit._values.write import RUNS_NO_PYTHON, DumpModel, Writer, with_its_type
 
 if TYPE_CHECKING:
     from collections.abc import Container, Mapping
@@ -32,6 +32,7 @@ __all__ = [
     "encode",
     "encode_arguments",
     "encode_parts",
+    "encode_plain",
     "joined",
 ]
 
@@ -78,16 +79,26 @@ def encode_parts(
     dump_model serializes pydantic's objects.
     """
     kind = type(value)
-    if kind in SCALARS and (kind is not bytes or len(value) < LARGE):
-        try:
-            return ormsgpack.packb(value)
-        except ormsgpack.MsgpackEncodeError:  # a big int, or a lone surrogate
-            pass
-    elif kind in _BUFFERS or kind.__name__ == "ndarray":
+    if kind in SCALARS and (plain := encode_plain(value)) is not None:
+        return plain
+    if kind in _BUFFERS or kind.__name__ == "ndarray":
         parts = buffer_parts(value)
         if parts is not None:
             return parts
     return Writer(strict, tables, dump_model).encode(value, origin)
+
+
+def encode_plain(value: Any) -> bytes | None:
+    """Encode a value that has only msgpack's own types; None for any other, and for large bytes."""
+    kind = type(value)
+    if kind is bytes and len(value) >= LARGE:
+        return None
+    try:
+        if kind in SCALARS:
+            return encoder.encode(value)  # it begins in half of ormsgpack's time
+        return ormsgpack.packb(value, None, RUNS_NO_PYTHON)
+    except (ormsgpack.MsgpackEncodeError, OverflowError, UnicodeEncodeError):
+        return None
 
 
 def joined(parts: Parts) -> bytes:

@@ -20,6 +20,7 @@ from snakepit._tools.results.serializer import Form
 from snakepit._values import figures
 from snakepit._values.codec import JSON_TEXT_HEAD, as_json_text, both_forms, for_every_reader
 from snakepit._values.collector import uncollected
+from snakepit._values.exact import SCALARS
 from snakepit._values.libraries import imported
 from snakepit._values.pictures import Wish, wish
 from snakepit._values.plainjson import plain_json
@@ -133,8 +134,12 @@ class Result:
         """Says which validator in the hint can't run; empty if there is none."""
         self._unfiltered = next(iter(reader.unfiltered), "")
         self._is_settled = settled.test_of(self.node)
-        self.exact_types = settled.exact_types(self.node)
+        self._exact_types = settled.exact_types(self.node)
         """A value of one of these types fits the hint, and is the same for every caller."""
+        self.plain_types = self._exact_types & SCALARS
+        """What encode_plain makes of a value of one of these types is right for every caller."""
+        if not self._unfiltered:
+            self.plain_types |= settled.open_types(self.node)
         self._dropped = dropped.DroppedFields(tool, self.node) if has_fields(self.node) else None
         self._unresolved = ""
         self._written = written
@@ -143,6 +148,7 @@ class Result:
     def note_unresolved(self, why: str) -> None:
         """Takes note that a part of the hint is Any only because its name is unknown."""
         self._unresolved = why
+        self.plain_types &= SCALARS
         self._unfiltered = self._unfiltered or unfiltered.of_unresolved(why)
 
     @functools.cached_property
@@ -189,10 +195,8 @@ class Result:
         Raises:
             InvalidResultError: the value doesn't fit.
         """
-        if type(value) in self.exact_types and not (codec.keeps_both or codec.takes_json):
-            return codec.encode_parts(value, strict=strict)
         asked = _Asked(codec, knobs, strict, declared, wants_files=pictures is not None)
-        if type(value) in self.exact_types:
+        if type(value) in self._exact_types:
             return asked.encoded(None, value, value)
         if pictures is None and not figures.may_exist():
             return uncollected(self._encoded, value, asked)

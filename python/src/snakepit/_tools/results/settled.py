@@ -41,6 +41,14 @@ def exact_types(node: Node) -> frozenset[type]:
             return frozenset()
 
 
+def open_types(node: Node) -> frozenset[type]:
+    """Gives the containers that fit a hint whatever they hold."""
+    if isinstance(node, Anything):
+        return frozenset({dict, list})
+    is_open = isinstance(node, Map) and all(isinstance(part, Anything) for part in node.parts())
+    return frozenset({dict} if is_open else ())
+
+
 def _has_code(option: Node) -> bool:
     """Reports whether an option may take another's value, and then mask or change it."""
     return isinstance(option, Validated) and option.is_annotated
@@ -55,7 +63,7 @@ def test_of(node: Node) -> Callable[[Any, bool], bool]:
         return lambda _value, _for_json: True
     if isinstance(node, NumpyArray | Tensor):
         return lambda value, _for_json: fitting(node, value) is value
-    if isinstance(node, Map) and all(isinstance(part, Anything) for part in node.parts()):
+    if dict in open_types(node):
         return lambda value, _for_json: type(value) is dict
     return lambda value, for_json: _fits_by_dtype(node, value, for_json)
 
