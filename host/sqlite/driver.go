@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -13,7 +12,6 @@ import (
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobstore/sqlstore"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -43,7 +41,8 @@ func (driver) Open(ctx context.Context, cfg jobstore.Config) (jobstore.Store, er
 	}
 	// Closing any descriptor of a file drops a process's POSIX locks on it. It's too late if the program has used SQLite already.
 	_, _ = sqlite.OFDLocking(true)
-	if err := makeFile(cfg.Path); err != nil {
+	wasLost, err := ensureFile(ctx, cfg.Path)
+	if err != nil {
 		reason := errdefs.InvalidConfig
 		if isFull(err) {
 			reason = errdefs.DiskFull
@@ -58,7 +57,7 @@ func (driver) Open(ctx context.Context, cfg jobstore.Config) (jobstore.Store, er
 	if err != nil {
 		return nil, errors.Join(err, writer.Close())
 	}
-	db := sqlstore.Database{Writer: writer, Reader: reader, IsFull: isFull}
+	db := sqlstore.Database{Writer: writer, Reader: reader, IsFull: isFull, IsDamaged: isDamaged, WasLost: wasLost}
 	db.Shrink = func(ctx context.Context) error { return shrink(ctx, writer) }
 	store, err := sqlstore.Open(ctx, db, cfg)
 	if err != nil {
@@ -68,21 +67,6 @@ func (driver) Open(ctx context.Context, cfg jobstore.Config) (jobstore.Store, er
 		cfg.Log.Warn("the store of jobs keeps its room until a start has space for a copy of it", "error", err)
 	}
 	return store, nil
-}
-
-// makeFile gives the store its mode, which SQLite's other files inherit, and lets its folder outlast a power cut.
-func makeFile(path string) error {
-	if _, err := os.Stat(path); err == nil {
-		return nil
-	}
-	dir := filepath.Dir(path)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	if err := os.WriteFile(path, nil, 0o600); err != nil {
-		return err
-	}
-	return errors.Join(files.SyncDirIfAble(dir), files.SyncDirIfAble(filepath.Dir(dir)))
 }
 
 func open(path, options string, connections int) (*sql.DB, error) {
@@ -103,4 +87,10 @@ func isFull(err error) bool {
 		return e.Code() == sqlite3.SQLITE_FULL || e.Code() == sqlite3.SQLITE_IOERR_SHMSIZE
 	}
 	return errors.Is(err, syscall.ENOSPC)
+}
+
+func isDamaged(err error) bool {
+	const primary = 0xff // An extended code has its kind in its lowest byte.
+	e, ok := errors.AsType[*sqlite.Error](err)
+	return ok && (e.Code()&primary == sqlite3.SQLITE_CORRUPT || e.Code()&primary == sqlite3.SQLITE_NOTADB)
 }

@@ -3,6 +3,7 @@ package jobstore
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -13,13 +14,19 @@ import (
 // File is a single host's store, in its data directory.
 const File = "stored-jobs/jobs.db"
 
+// TallyOf names the file that counts the commits of the store at path. It lies beside the store's folder, and so outlasts that.
+func TallyOf(path string) string { return filepath.Dir(path) + ".commits" }
+
+// ErrDamaged is the cause of the error for a store whose file is damaged. Another try gets it again.
+var ErrDamaged = errors.New("the store is damaged")
+
 // ErrTaken is the cause of the error for a store that another cluster uses.
 var ErrTaken = errors.New("another cluster uses the store")
 
 // Driver opens one kind of database.
 type Driver interface {
 	// Open makes or migrates the store if needed. It bounds each step but a migration. It fails with invalid_config for a
-	// database that refuses, and with [ErrTaken]; with version_mismatch for a later format, which it leaves alone.
+	// database that refuses, and with [ErrTaken]; with version_mismatch for a later format, which it leaves alone; and with [ErrDamaged].
 	Open(ctx context.Context, cfg Config) (Store, error)
 	// Check fails as Submit does for a job's plan and names. It needs no store.
 	Check(job New) error

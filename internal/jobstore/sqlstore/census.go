@@ -23,6 +23,7 @@ type census struct {
 	ended      map[jobwire.State]uint64
 	readErr    error // of the latest summary or heartbeat
 	writeErr   error // of the latest transaction
+	damage     error // of the check of SQLite's file
 }
 
 // Summary implements jobstore.Store.
@@ -71,7 +72,7 @@ func (s *store) Census() jobstore.Census {
 	defer s.census.mu.Unlock()
 	return jobstore.Census{
 		Summary: s.census.summary, OldestPool: s.census.oldestPool, Unreadable: s.census.unreadable, HasBlocked: s.census.hasBlocked,
-		Ended: maps.Clone(s.census.ended), Trouble: cmp.Or(s.census.readErr, s.census.writeErr),
+		Ended: maps.Clone(s.census.ended), Trouble: cmp.Or(s.census.damage, s.census.readErr, s.census.writeErr),
 	}
 }
 
@@ -81,6 +82,7 @@ func (s *store) takeCensus(ctx context.Context) {
 	if s.db.IsShared {
 		err = s.checkServer(ctx)
 	}
+	_ = s.tally.sync() // The status tells of a disk in trouble.
 	if err == nil {
 		_, err = s.readSummary(ctx)
 	}
@@ -143,7 +145,7 @@ func (s *store) refuseAway() error {
 	s.census.mu.Lock()
 	defer s.census.mu.Unlock()
 	if !s.db.IsShared || errdefs.ReasonOf(s.census.readErr) == errdefs.DiskFull {
-		return nil
+		return s.census.damage
 	}
 	return s.census.readErr
 }

@@ -41,6 +41,7 @@ type change struct {
 	hasInbox bool             // programs have committed jobs that aren't in the table job yet
 	setBack  int64            // when a node last noticed that the database had lost commits
 	commits  map[string]int64 // by node, before this transaction
+	tallied  int64            // SQLite's count of commits, before this transaction
 
 	known map[int64]job // the jobs that were read or changed; one that doesn't exist is deleted
 	seqOf map[string]int64
@@ -73,7 +74,7 @@ type effects struct {
 	ended   []jobwire.State
 	failed  []failure
 
-	isSetBack bool
+	setback string // why the jobs were paused; empty: the database has lost nothing
 }
 
 // failure has the arguments of jobstore.Config.Failed.
@@ -106,7 +107,8 @@ func (s *store) newChange(ctx context.Context, tx transaction, steps []*step) (*
 func (c *change) readHead(ctx context.Context, upload time.Duration) error {
 	const head = "SELECT owner, paused, (SELECT coalesce(max(seq), 0) FROM snakepit.job), EXISTS (SELECT 1 FROM snakepit.need)"
 	if !c.isShared {
-		return c.eachLater(ctx, into(&c.owner, &c.paused, &c.lastSeq, &c.hasNeeds), head+" FROM snakepit.store")
+		const query = head + ", (SELECT coalesce(max(count), 0) FROM snakepit.commits) FROM snakepit.store"
+		return c.eachLater(ctx, into(&c.owner, &c.paused, &c.lastSeq, &c.hasNeeds, &c.tallied), query)
 	}
 	if err := c.eachLater(ctx, into(&c.now), beginShared, strconv.FormatInt((lockLoss+upload).Milliseconds(), 10)); err != nil {
 		return err

@@ -16,8 +16,9 @@ import (
 const (
 	pausedByOperator = "an operator has paused the jobs"
 	pausedByRestore  = "the jobs are paused since the restore, because some may have run after the backup"
-	pausedBySetback  = "the jobs are paused, because their database has lost commits, as in a restore or a failover: " +
+	pausedBySetback  = "the jobs are paused, because their database has lost commits, as by damage, a restore or a failover: " +
 		"some that wait may have run, and the latest ones may be missing"
+	pausedByLoss = "the jobs are paused, because " + jobstore.File + " was missing or had lost all its content: all earlier jobs are lost, unless you restore a backup"
 )
 
 // Cancel implements jobstore.Jobs.
@@ -97,6 +98,8 @@ func (s *store) Retry(ctx context.Context, id string) (jobwire.Job, error) {
 
 func (c *change) retry(j job) error {
 	switch {
+	case j.unreadable != nil:
+		return errDamagedRow()
 	case j.isUnfinished() && j.repeats():
 		e := errdefs.New(errdefs.Conflict, "the job repeats, and goes on; only its runs are retried")
 		e.Hint = "a run is a job whose id begins with this one's and @; `snakepit jobs --state failed` lists those that have failed"

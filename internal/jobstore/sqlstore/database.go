@@ -16,6 +16,10 @@ type Database struct {
 	IsShared bool
 	// IsFull reports whether an error says that the database's disk is full.
 	IsFull func(error) bool
+	// IsDamaged reports whether an error says that the database's file is damaged; nil: none does.
+	IsDamaged func(error) bool
+	// WasLost says that SQLite's file was just made in the place of a lost one.
+	WasLost bool
 	// Cure says what to do about an error that waiting doesn't end; empty: it may pass. Nil: each may.
 	Cure func(error) string
 	// Shrink gives some of the room of deleted rows back to the disk; nil: the database sees to that.
@@ -38,6 +42,8 @@ func (d *Database) explain(err error) error {
 		e := errdefs.Wrap(errdefs.DiskFull, err, "the disk of the jobs' database is full")
 		e.Hint = "make room there; the stored jobs are kept"
 		return e
+	case d.IsDamaged != nil && d.IsDamaged(err):
+		return errDamagedFile(err.Error())
 	case d.Cure != nil && d.Cure(err) != "":
 		e := errdefs.New(errdefs.InvalidConfig, "the jobs' database refuses: %s", err.Error())
 		e.Path, e.Hint = "job_database", d.Cure(err)

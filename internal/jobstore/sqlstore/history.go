@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -37,7 +36,7 @@ func (c *change) attemptOf(j job, o jobstore.Outcome) jobwire.Attempt {
 
 // withFailedAttempt adds to a job's history, whose oldest attempt gives way.
 func (c *change) withFailedAttempt(j job, a jobwire.Attempt) job {
-	encoded, _ := json.Marshal(a) // Each field has an encoding.
+	encoded := seal(a, nil)
 	c.unwritten.attempts = append(c.unwritten.attempts, []any{j.seq, j.Serial, encoded})
 	if j.Serial >= keptAttempts {
 		c.afterRows("DELETE FROM snakepit.attempt WHERE seq = ? AND serial <= ?", j.seq, j.Serial-keptAttempts)
@@ -110,16 +109,22 @@ func (s *store) Read(ctx context.Context, id string) (jobwire.Record, error) {
 	}
 	addAttempt := func(row Row) error {
 		var encoded []byte
-		r.Attempts = append(r.Attempts, jobwire.Attempt{})
-		return cmp.Or(row.Scan(&encoded), json.Unmarshal(encoded, &r.Attempts[len(r.Attempts)-1]))
+		var a jobwire.Attempt
+		err := row.Scan(&encoded)
+		if !unseal(encoded, nil, &a) {
+			a = jobwire.Attempt{Error: failureOf(errdefs.New(errdefs.Internal, "the record of this failed attempt is damaged"))}
+		}
+		r.Attempts = append(r.Attempts, a)
+		return err
 	}
 	addNeed := func(row Row) error {
 		r.Needs = append(r.Needs, "")
 		return row.Scan(&r.Needs[len(r.Needs)-1])
 	}
-	err = s.read(ctx, func(ctx context.Context, db statements) error {
+	err = s.read(ctx, func(ctx context.Context, db statements) (err error) {
+		r.Args, err = db.readCall(ctx, "seq = ?", j.seq)
 		return cmp.Or(
-			db.one(ctx, []any{&r.Args}, "SELECT bytes FROM snakepit.call WHERE seq = ?", j.seq),
+			err,
 			db.each(ctx, addAttempt, "SELECT record FROM snakepit.attempt WHERE seq = ? ORDER BY serial", j.seq),
 			db.each(ctx, addNeed, "SELECT id FROM snakepit.need n JOIN snakepit.job j ON j.seq = n.needed WHERE n.seq = ? AND id IS NOT NULL ORDER BY needed", j.seq),
 		)

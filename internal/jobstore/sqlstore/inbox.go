@@ -3,7 +3,6 @@ package sqlstore
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -26,8 +25,7 @@ func (s *store) Prepare(ctx context.Context, n jobstore.New) (jobwire.Prepared, 
 		return jobwire.Prepared{}, err
 	}
 	described, err := s.withRoom(ctx, r, s.try)
-	encoded, _ := json.Marshal(r) // Each field has an encoding.
-	return jobwire.Prepared{Job: described, Schema: s.db.schema, Store: s.cfg.Owner, Key: r.ID, Record: encoded}, err
+	return jobwire.Prepared{Job: described, Schema: s.db.schema, Store: s.cfg.Owner, Key: r.ID, Record: seal(r, nil)}, err
 }
 
 // try describes the job that a record would make, or repeats.
@@ -69,7 +67,7 @@ func (s *store) readInbox(ctx context.Context, last int64) (*step, error) {
 		if err := rows.Scan(&seq, &encoded); err != nil {
 			return err
 		}
-		if json.Unmarshal(encoded, &r) == nil && r.Call != nil {
+		if unseal(encoded, nil, &r) && r.Call != nil {
 			seqs, records[seq] = append(seqs, seq), r
 			st.ids, st.owners, st.size = append(append(st.ids, r.ID), r.Needs...), append(st.owners, r.Owner), st.size+len(r.Call)
 		} else {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -44,7 +43,7 @@ type job struct {
 	parent int64 // the repeating job of which it's a run; zero: none
 
 	call       []byte // nil: it wasn't read with the row
-	unreadable []byte // the column detail, if that can't be read
+	unreadable []byte // the column detail, if that can't be read or the row doesn't match its checksum
 }
 
 // detail has what no query looks for.
@@ -87,6 +86,9 @@ type detail struct {
 	// OutcomeSerial is the Serial that followed its outcome, and HasFailed says that the outcome is an error.
 	OutcomeSerial int64 `json:"outcome_serial,omitempty"`
 	HasFailed     bool  `json:"failed,omitempty"`
+
+	CallSum    checksum `json:"call_sum,omitempty"`
+	OutcomeSum checksum `json:"outcome_sum,omitempty"`
 }
 
 const jobColumns = "seq, id, owner, pool, party, line, state, at, ready, taken, parent, detail"
@@ -114,7 +116,7 @@ func scanJob(rows Row, further ...any) (j job, err error) {
 		return j, err
 	}
 	j.id = id.String
-	if json.Unmarshal(encoded, &j.detail) != nil {
+	if !j.readDetail(encoded, &j.detail) {
 		j.detail, j.unreadable = detail{}, append([]byte{}, encoded...)
 	}
 	return j, nil
@@ -122,9 +124,9 @@ func scanJob(rows Row, further ...any) (j job, err error) {
 
 // values are in the order of jobColumns, and then the tool.
 func (j job) values() []any {
-	encoded, _ := json.Marshal(j.detail) // Progress has only finite numbers.
-	if j.unreadable != nil {
-		encoded = j.unreadable
+	encoded := j.unreadable
+	if encoded == nil {
+		encoded = seal(j.detail, j.sealedColumns(j.state)) // Progress has only finite numbers.
 	}
 	var id *string
 	if j.id != "" {
@@ -175,6 +177,9 @@ func (j job) describe() jobwire.Job {
 		IsStopping: j.Stop != nil, Progress: j.Progress, Error: j.Error,
 		IsDeclared: j.IsDeclared, Yields: j.Yields, Run: j.attemptName(), FirstRun: j.nameOfAttempt(0),
 		Digest: j.Digest, IsDeferred: j.IsDeferred, RunOf: j.RunOf, Needs: j.Needs.Total,
+	}
+	if j.unreadable != nil {
+		d.Error = failureOf(errDamagedRow())
 	}
 	if j.awaitsNeeds() {
 		d.State, d.Progress = jobwire.Queued, &jobwire.Progress{Done: float64(j.Needs.Total - j.Needs.Open), Total: float64(j.Needs.Total)}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -181,22 +180,23 @@ func (part section) condition(filter jobstore.Filter, after place) (condition st
 func (s *store) EachWaiting(ctx context.Context, filter jobstore.Filter, see func(jobwire.Job, []byte) bool) error {
 	enough := errors.New("enough")
 	seeSome := func(jobs []job) (int64, error) {
-		bySeq := map[int64]job{}
+		var seqs []int64
 		for _, j := range jobs {
 			if j.state != jobwire.Running || j.repeats() {
-				bySeq[j.seq] = j
+				seqs = append(seqs, j.seq)
 			}
 		}
 		goesOn := true
 		scan := func(row Row) error {
-			var seq int64
 			var call []byte
-			err := row.Scan(&seq, &call)
-			goesOn = goesOn && err == nil && see(bySeq[seq].describe(), call)
+			j, err := scanJob(row, &call)
+			if goesOn && err == nil && j.unreadable == nil && j.CallSum.matches(call) { // A damaged job won't run.
+				goesOn = see(j.describe(), call)
+			}
 			return err
 		}
 		err := s.read(ctx, func(ctx context.Context, db statements) error {
-			return db.eachLaterIn(ctx, scan, "SELECT seq, bytes FROM snakepit.call WHERE seq IN (%s)", listOf(slices.Collect(maps.Keys(bySeq))))
+			return db.eachLaterIn(ctx, scan, selectCalls+"seq IN (%s)", listOf(seqs))
 		})
 		if err == nil && !goesOn {
 			err = enough

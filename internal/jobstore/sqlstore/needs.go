@@ -160,6 +160,10 @@ func (c *change) passOn(ctx context.Context, moves []move) error {
 			if !isChanged {
 				j = c.known[seq]
 			}
+			if j.unreadable != nil && j.awaitsNeeds() { // Its counts are lost, so it would wait for ever.
+				j.state = stateUnreadable
+				c.put(j)
+			}
 			if j.exists() && seq <= m.lastSeq && j.unreadable == nil {
 				j.Needs.apply(m)
 				if m.from == hasFailed || j.Needs.Failed == 0 {
@@ -289,11 +293,16 @@ func (s *store) ReadNeeded(ctx context.Context, attempt, after string) (jobwire.
 			outcomes[seq] = encoded
 			return err
 		}
-		err = db.eachLaterIn(ctx, scan, "SELECT seq, bytes FROM snakepit.outcome WHERE seq IN (%s)", listOf(seqs))
+		if err := db.eachLaterIn(ctx, scan, "SELECT seq, bytes FROM snakepit.outcome WHERE seq IN (%s)", listOf(seqs)); err != nil {
+			return err
+		}
 		for _, j := range jobs[:len(seqs)] {
+			if j.unreadable != nil || (j.state == jobwire.Done && !j.OutcomeSum.matches(outcomes[j.seq])) {
+				return errDamagedOutcome(j.id)
+			}
 			page.Jobs, page.Next = append(page.Jobs, neededOf(j, outcomes[j.seq])), strconv.FormatInt(j.seq, 10)
 		}
-		return err
+		return nil
 	})
 	return page, err
 }
@@ -301,7 +310,7 @@ func (s *store) ReadNeeded(ctx context.Context, attempt, after string) (jobwire.
 func neededOf(j job, outcome []byte) jobwire.Needed {
 	d := j.describe()
 	n := jobwire.Needed{ID: d.ID, State: d.State, Error: d.Error}
-	if j.state == jobwire.Done && len(outcome) > 0 {
+	if j.state == jobwire.Done {
 		n.Result = outcome[1:]
 	}
 	return n

@@ -121,7 +121,7 @@ func (c *change) withOutcome(j job, result []byte, err error) job {
 	c.unwritten.outcomes[j.seq] = encoded
 	c.effects.changed = append(c.effects.changed, j.id)
 	j.Serial, j.Error, j.OutcomeSize = j.Serial+1, failureOf(err), int64(len(encoded))
-	j.OutcomeSerial, j.HasFailed = j.Serial, err != nil
+	j.OutcomeSerial, j.HasFailed, j.OutcomeSum = j.Serial, err != nil, checksumOf(encoded)
 	return j
 }
 

@@ -39,9 +39,7 @@ func (s *store) find(ctx context.Context, id string) (job, error) {
 		return job{}, errNoJob(id)
 	}
 	if found[0].unreadable != nil {
-		e := errdefs.New(errdefs.Internal, "the job's row in the database can't be read, so the job doesn't run")
-		e.Hint = "`snakepit status` tells an operator what to do"
-		return job{}, e
+		return job{}, errDamagedRow()
 	}
 	return found[0], nil
 }
@@ -114,12 +112,33 @@ func (s *store) readOutcome(ctx context.Context, id string) (j job, outcome []by
 			return err
 		}
 		j = job{}
-		return db.each(ctx, scan, "SELECT "+jobColumns+", bytes FROM snakepit.job JOIN snakepit.outcome USING (seq) WHERE id = ?", id)
+		return db.each(ctx, scan, "SELECT "+jobColumns+", bytes FROM snakepit.job LEFT JOIN snakepit.outcome USING (seq) WHERE id = ?", id)
 	})
-	if j.OutcomeSize == 0 { // It was retried or replaced meanwhile.
-		outcome = nil
+	switch {
+	case err != nil || j.OutcomeSize == 0: // It may have been retried or replaced meanwhile.
+		return j, nil, err
+	case !j.OutcomeSum.matches(outcome):
+		return j, nil, errDamagedOutcome(id)
 	}
-	return j, outcome, err
+	return j, outcome, nil
+}
+
+// selectCalls reads a call together with the row that has its checksum, since a schedule's call may change.
+const selectCalls = "SELECT " + jobColumns + ", bytes FROM snakepit.job LEFT JOIN snakepit.call USING (seq) WHERE "
+
+// readCall returns the call of the job that a condition selects; nil: there is no such job.
+func (s statements) readCall(ctx context.Context, condition string, args ...any) (call []byte, err error) {
+	scan := func(row Row) error {
+		j, err := scanJob(row, &call)
+		if err == nil && (j.unreadable != nil || !j.CallSum.matches(call)) {
+			return errDamagedCall()
+		}
+		return err
+	}
+	if err := s.each(ctx, scan, selectCalls+condition, args...); err != nil {
+		return nil, err
+	}
+	return call, nil
 }
 
 // waiters has a channel for each reader that waits for a job.

@@ -95,7 +95,7 @@ func (s *store) adopt(ctx context.Context) error {
 	case err != nil:
 	case c.checkOwner() != nil:
 		err = c.changeOwner(ctx)
-	case s.witness.misses(c.commits, c.setBack):
+	case c.findSetback() != "":
 		err = c.noticeSetback(ctx)
 	default:
 		return nil

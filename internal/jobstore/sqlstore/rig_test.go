@@ -93,15 +93,22 @@ func (r *rig) hold(ctx context.Context, run jobstore.Run) jobstore.Outcome {
 
 func (r *rig) open() {
 	r.t.Helper()
+	if err := r.tryOpen(); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func (r *rig) tryOpen() error {
 	store, err := r.driver.Open(r.t.Context(), r.cfg)
 	if err != nil {
-		r.t.Fatal(err)
+		return err
 	}
 	ctx, cancel := context.WithCancel(r.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { store.Run(ctx) })
 	r.Store, r.stop = store, func() { cancel(); running.Wait() }
 	r.t.Cleanup(r.stop)
+	return nil
 }
 
 func (r *rig) reopen(change func(*jobstore.Config)) {

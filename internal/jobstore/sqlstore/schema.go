@@ -60,7 +60,7 @@ CREATE TABLE snakepit.inbox (
 CREATE INDEX inbox_by_id ON snakepit.inbox (id);` + commitsTable
 
 const commitsTable = `
-CREATE TABLE snakepit.commits (node TEXT PRIMARY KEY, count BIGINT NOT NULL)`
+CREATE TABLE IF NOT EXISTS snakepit.commits (node TEXT PRIMARY KEY, count BIGINT NOT NULL)`
 
 // lockSchema lets nodes start together. A migration takes as long as it needs, but doesn't wait for a program's long
 // transaction, since all others would wait behind it.

@@ -2,7 +2,6 @@ package sqlstore
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"os"
 	"path/filepath"
@@ -39,7 +38,7 @@ type witness struct {
 func (w *witness) load(folder, owner string) {
 	w.path = filepath.Join(folder, sightFile)
 	data, _ := os.ReadFile(w.path)
-	if json.Unmarshal(data, &w.last) != nil || w.last.Owner != owner {
+	if !unseal(data, nil, &w.last) || w.last.Owner != owner {
 		w.last = sight{Owner: owner}
 	}
 }
@@ -79,8 +78,7 @@ func (w *witness) save() error {
 	if !isUnsaved {
 		return nil
 	}
-	data, _ := json.Marshal(last) // Each field has an encoding.
-	return replaceFile(w.path, data)
+	return replaceFile(w.path, seal(last, nil))
 }
 
 func replaceFile(path string, data []byte) error {
@@ -90,16 +88,38 @@ func replaceFile(path string, data []byte) error {
 	return files.Replace(path, data, files.Options{})
 }
 
-// noticeSetback pauses the jobs of a database that has lost commits.
-func (c *change) noticeSetback(ctx context.Context) error {
-	if !c.store.witness.misses(c.commits, c.setBack) {
+// countInSQLite raises the count that the tally follows. PostgreSQL's counts rise as a transaction begins.
+func (c *change) countInSQLite(ctx context.Context) error {
+	if c.isShared {
 		return nil
 	}
-	c.effects.isSetBack = true
+	return c.exec(ctx, "INSERT INTO snakepit.commits VALUES ('', ?) ON CONFLICT (node) DO UPDATE SET count = excluded.count", c.tallied+1)
+}
+
+// findSetback says why the jobs must pause; empty: the database has all its commits.
+func (c *change) findSetback() string {
+	switch s := c.store; {
+	case c.isShared && s.witness.misses(c.commits, c.setBack):
+		return pausedBySetback
+	case c.isShared:
+	case c.tallied == 0 && (s.db.WasLost || (s.tally.count > 0 && c.lastSeq == 0)):
+		return pausedByLoss
+	case c.tallied < s.tally.count:
+		return pausedBySetback
+	}
+	return ""
+}
+
+// noticeSetback pauses the jobs of a database that has lost commits.
+func (c *change) noticeSetback(ctx context.Context) error {
+	c.effects.setback = c.findSetback()
+	if c.effects.setback == "" {
+		return nil
+	}
 	if err := c.exec(ctx, "UPDATE snakepit.store SET set_back = ?", c.now); err != nil {
 		return err
 	}
-	return c.distrust(ctx, pausedBySetback)
+	return c.distrust(ctx, c.effects.setback)
 }
 
 // distrust pauses a store that may be older than the runs of its jobs. No running job is then taken for one that hasn't begun.

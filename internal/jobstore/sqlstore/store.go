@@ -28,8 +28,11 @@ type store struct {
 	hasRetriedUnreadable bool
 	sweep                sweep
 
+	isChecked bool // SQLite's file was checked at the open
+
 	clock   clock
-	witness witness
+	witness witness // of PostgreSQL
+	tally   tally   // of SQLite
 	held    heldRuns
 	waiters waiters
 	census  census
@@ -44,24 +47,43 @@ func Open(ctx context.Context, db Database, cfg jobstore.Config) (jobstore.Store
 		census:  census{ended: map[jobwire.State]uint64{}},
 	}
 	if err := s.open(ctx); err != nil {
-		return nil, db.explain(errors.Join(err, db.close()))
+		return nil, db.explain(errors.Join(err, s.tally.close(), db.close()))
 	}
 	return s, nil
 }
 
 func (s *store) open(ctx context.Context) error {
+	if !s.db.IsShared {
+		if err := s.checkSmallFile(ctx); err != nil {
+			return err
+		}
+	}
 	if err := s.db.openSchema(ctx, s.cfg); err != nil {
+		return err
+	}
+	if err := s.watchCommits(ctx); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, baseTimeout)
 	defer cancel()
 	s.kept = s.findKeptOutcomes()
-	s.witness.load(s.folder(), s.cfg.Owner)
 	if err := s.adopt(ctx); err != nil {
 		return err
 	}
 	s.takeCensus(ctx)
 	return nil
+}
+
+// watchCommits loads what this node knows of the database's commits.
+func (s *store) watchCommits(ctx context.Context) error {
+	if s.db.IsShared {
+		s.witness.load(s.folder(), s.cfg.Owner)
+		return nil
+	}
+	if err := s.tally.open(jobstore.TallyOf(s.cfg.Path), s.cfg.Owner); err != nil {
+		s.cfg.Log.Error("the jobs' commits can't be counted until the next start, so a loss of some would go unnoticed", "error", err)
+	}
+	return s.db.in(direct{s.db.Writer}).exec(ctx, commitsTable) // Earlier versions make the table only in PostgreSQL.
 }
 
 // folder is in the data directory, also with PostgreSQL.
@@ -74,6 +96,8 @@ func (s *store) Run(ctx context.Context) {
 	tasks.Go(func() { every(ctx, upkeepEvery, s.keepUp) })
 	if s.db.IsShared {
 		tasks.Go(func() { every(ctx, idleLook, func(ctx context.Context) { _ = s.emptyInbox(ctx) }) })
+	} else {
+		tasks.Go(func() { s.finishCheck(ctx) })
 	}
 	var runs sync.WaitGroup
 	s.startRun = func(j job) { runs.Go(func() { s.work(ctx, j) }) }
@@ -88,7 +112,7 @@ func (s *store) Run(ctx context.Context) {
 	s.runWriter(ctx, ended) // The last runs store their outcomes.
 	close(s.closed)
 	tasks.Wait()
-	if err := errors.Join(s.witness.save(), s.db.close()); err != nil {
+	if err := errors.Join(s.witness.save(), s.tally.close(), s.db.close()); err != nil {
 		s.cfg.Log.Warn("the jobs' database wasn't closed cleanly", "error", err)
 	}
 }

@@ -39,7 +39,7 @@ func recordOf(n jobstore.New, now int64) (record, error) {
 	p, err := planOf(n, now)
 	d := detail{Plan: p, Tool: n.Plan.Tool, Session: n.Plan.Session, Digest: n.Digest, Created: now, Nonce: rand.Text(), CallSize: int64(len(n.Call))}
 	d.IsDeclared, d.IsDeferred, d.Yields = n.IsDeclared, n.IsDeferred, n.Yields
-	d.Sender = shorten(n.Plan.Nonce)
+	d.Sender, d.CallSum = shorten(n.Plan.Nonce), checksumOf(n.Call)
 	r := record{ID: n.ID, Owner: n.Owner, Pool: n.Plan.Pool, Party: n.Party, Detail: d, Replace: n.Plan.Replace, Call: n.Call}
 	if len(n.Plan.Needs) > 0 {
 		r.Needs = slices.Compact(slices.Sorted(slices.Values(n.Plan.Needs)))
@@ -125,6 +125,9 @@ func (c *change) repeatedBy(r record) (job, error) {
 	if !found.exists() || c.store.isOnlyRecord(found, c.now) {
 		return job{}, nil
 	}
+	if found.unreadable != nil && !r.Replace {
+		return job{}, errDamagedRow()
+	}
 	has, wants := found.Plan, r.Detail.Plan
 	isAlike := found.Digest == r.Detail.Digest && has.Every == wants.Every && has.Cron == wants.Cron && has.Zone == wants.Zone &&
 		found.Needs.Digest == r.Detail.Needs.Digest && found.Needs.AnyEnd == r.Detail.Needs.AnyEnd
@@ -148,7 +151,7 @@ func (c *change) renew(j job, r record) job {
 		return j
 	}
 	j.Plan.Attempts, j.Plan.Timeout = r.Detail.Plan.Attempts, r.Detail.Plan.Timeout
-	j.CallSize, j.IsDeclared, j.Yields = r.Detail.CallSize, r.Detail.IsDeclared, r.Detail.Yields
+	j.CallSize, j.CallSum, j.IsDeclared, j.Yields = r.Detail.CallSize, r.Detail.CallSum, r.Detail.IsDeclared, r.Detail.Yields
 	c.afterRows("UPDATE snakepit.call SET bytes = ? WHERE seq = ?", r.Call, j.seq)
 	c.put(j)
 	return j

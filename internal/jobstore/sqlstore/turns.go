@@ -152,6 +152,9 @@ func (c *change) take(ctx context.Context, j job) error {
 		c.put(j)
 		return err
 	}
+	if j.CallSum == 0 { // An earlier version has stored the job, which may repeat for years.
+		j.CallSum = checksumOf(j.call)
+	}
 	j.state, j.taken, j.Holder = jobwire.Running, max(c.now, j.taken+1), c.store.node
 	c.put(j)
 	c.store.held.add(j.run(), j.pool)

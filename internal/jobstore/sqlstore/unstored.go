@@ -2,7 +2,6 @@ package sqlstore
 
 import (
 	"context"
-	"encoding/json"
 	"os"
 	"path/filepath"
 
@@ -26,8 +25,7 @@ type unstored struct {
 func (s *store) keepOutcome(j job, o jobstore.Outcome) {
 	kept := unstored{Seq: j.seq, Nonce: j.Nonce, Serial: j.Serial, Taken: j.taken, Verdict: o.Verdict, Outcome: encodeOutcome(o.Result, o.Err)}
 	kept.Node, kept.Worker = o.Node, o.Worker
-	data, _ := json.Marshal(kept) // Each field has an encoding.
-	if err := replaceFile(filepath.Join(s.folder(), unstoredFile(j.attemptName())), data); err != nil {
+	if err := replaceFile(filepath.Join(s.folder(), unstoredFile(j.attemptName())), seal(kept, nil)); err != nil {
 		s.cfg.Log.Error("a job's outcome is lost: neither the database nor the data directory takes it", "job", j.id, "error", err)
 	}
 }
@@ -46,11 +44,8 @@ func (s *store) storeKeptOutcomes(ctx context.Context) error {
 func (s *store) storeKept(ctx context.Context, path string) error {
 	var kept unstored
 	data, err := os.ReadFile(path)
-	if err == nil {
-		err = json.Unmarshal(data, &kept)
-	}
-	if err != nil || len(kept.Outcome) == 0 {
-		s.cfg.Log.Error("a job's outcome can't be read; its file stays", "file", path, "error", err)
+	if err != nil || !unseal(data, nil, &kept) || len(kept.Outcome) == 0 {
+		s.cfg.Log.Error("a job's outcome can't be read or is damaged; its file stays", "file", path, "error", err)
 		return nil
 	}
 	o := jobstore.Outcome{Verdict: kept.Verdict, Node: kept.Node, Worker: kept.Worker}

@@ -2,6 +2,7 @@ package sqlstore
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/jobstore"
@@ -30,6 +31,10 @@ func (s *store) attempt(ctx context.Context, j job) jobstore.Outcome {
 	id := j.run()
 	call, err := s.callOf(ctx, j)
 	switch {
+	case errors.Is(err, errCallSum):
+		e := errDamagedCall()
+		e.MayHaveRun = j.Lost != 0 || j.Serial > 0
+		return jobstore.Outcome{Verdict: jobstore.Revoked, Err: e}
 	case call == nil && j.Lost != 0:
 		return jobstore.Outcome{Verdict: jobstore.Undecided}
 	case call == nil:
@@ -45,13 +50,12 @@ func (s *store) attempt(ctx context.Context, j job) jobstore.Outcome {
 
 // callOf reads a large call outside the writers' lock. It returns nil if the job has another run by now.
 func (s *store) callOf(ctx context.Context, j job) (call []byte, err error) {
-	if j.call != nil {
+	if j.CallSum.matches(j.call) {
 		return j.call, nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), baseTimeout+transferTime(j.CallSize))
 	defer cancel()
-	const query = "SELECT bytes FROM snakepit.job JOIN snakepit.call USING (seq) WHERE seq = ? AND taken = ?"
-	err = s.db.reads().one(ctx, []any{&call}, query, j.seq, j.taken)
+	call, err = s.db.reads().readCall(ctx, "seq = ? AND taken = ?", j.seq, j.taken)
 	return call, s.db.explain(err)
 }
 

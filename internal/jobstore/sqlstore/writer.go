@@ -175,6 +175,10 @@ func uploadTime(steps []*step) (upload time.Duration) {
 func transferTime(bytes int64) time.Duration { return time.Duration(bytes>>20) * time.Second }
 
 func (c *change) commit(ctx context.Context) error {
+	if err := c.countInSQLite(ctx); err != nil {
+		c.store.letGo(c.effects.taken)
+		return c.store.db.explain(err)
+	}
 	if err := c.tx.commit(ctx); err != nil {
 		c.store.letGo(c.effects.taken) // If they are stored as taken, the upkeep rescues them.
 		return c.store.explainCommit(err)
@@ -182,6 +186,8 @@ func (c *change) commit(ctx context.Context) error {
 	if c.isShared {
 		c.commits[c.store.cfg.Node]++
 		c.store.witness.see(c.commits, c.now, true)
+	} else {
+		c.store.tally.set(c.tallied + 1)
 	}
 	c.store.takeEffect(c.effects)
 	return nil
@@ -221,8 +227,8 @@ func (s *store) explainCommit(err error) error {
 }
 
 func (s *store) takeEffect(e effects) {
-	if e.isSetBack {
-		s.cfg.Log.Error(pausedBySetback)
+	if e.setback != "" {
+		s.cfg.Log.Error(e.setback)
 	}
 	for _, j := range e.taken {
 		s.startRun(j)

@@ -150,7 +150,9 @@ func (l *Layer) Warnings() (all []string) {
 	} else if err := l.openErr.Load(); err != nil {
 		census.Trouble = *err
 	}
-	if census.Trouble != nil {
+	if errors.Is(census.Trouble, jobstore.ErrDamaged) {
+		all = append(all, "no stored job runs, and none can be submitted: "+errdefs.Of(census.Trouble).Message+"; "+errdefs.Of(census.Trouble).Hint)
+	} else if census.Trouble != nil {
 		all = append(all, "stored jobs wait, and none can be submitted: "+errdefs.Of(census.Trouble).Message)
 	}
 	if pool := census.OldestPool; census.OldestDue != 0 && pool != "" && !slices.Contains(l.cfg.Engine.Pools(), pool) && len(l.cfg.Engine.Tools(pool)) == 0 {
@@ -163,7 +165,8 @@ func (l *Layer) Warnings() (all []string) {
 		all = append(all, "stored jobs are blocked by jobs that have failed or were cancelled: `snakepit jobs --state queued` names those; retry them, or cancel the blocked ones")
 	}
 	if census.Unreadable > 0 {
-		all = append(all, fmt.Sprintf("%d stored jobs can't be read, and don't run; they are kept as unreadable in the tables job and inbox: delete those rows, or mend them and restart or upgrade a host", census.Unreadable))
+		all = append(all, fmt.Sprintf("%d stored jobs are damaged or can't be read, and don't run; they are kept as unreadable in the tables job and inbox: "+
+			"submit them anew with replace, delete those rows, or mend them and restart or upgrade a host", census.Unreadable))
 	}
 	if l.hasUnusedFile {
 		all = append(all, "the jobs in "+jobstore.File+" don't run, since only a single host with the driver for SQLite and without job_database runs them: "+
@@ -187,7 +190,7 @@ func (l *Layer) Snapshot(ctx context.Context, path string) (written bool, err er
 	if err == nil {
 		err = store.Snapshot(ctx, path)
 	}
-	if errdefs.ReasonOf(err) != errdefs.HostUnreachable {
+	if errdefs.ReasonOf(err) != errdefs.HostUnreachable && !errors.Is(err, jobstore.ErrDamaged) {
 		return err == nil, err
 	}
 	e := errdefs.New(errdefs.Internal, "no backup is written, because %s can't be copied: %s", jobstore.File, errdefs.MessageOf(err))
@@ -195,13 +198,15 @@ func (l *Layer) Snapshot(ctx context.Context, path string) (written bool, err er
 	return false, e
 }
 
-// hasStore reports whether a store exists that this host can use.
+// hasStore reports whether a store exists that this host can use. A lost file counts, so that its loss is told.
 func (l *Layer) hasStore() bool {
-	return l.isUsed.Load() || (l.refuseWithoutStore() == nil && (l.cfg.Store.URL != "" || l.hasFile()))
+	return l.isUsed.Load() || (l.refuseWithoutStore() == nil && (l.cfg.Store.URL != "" || l.hasFile() || exists(jobstore.TallyOf(l.cfg.Store.Path))))
 }
 
-func (l *Layer) hasFile() bool {
-	_, err := os.Stat(l.cfg.Store.Path)
+func (l *Layer) hasFile() bool { return exists(l.cfg.Store.Path) }
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
 	return err == nil
 }
 
@@ -284,7 +289,8 @@ func (l *Layer) run(ctx context.Context, noteTry func()) {
 		if isRefused && refusedSince.IsZero() {
 			refusedSince = time.Now()
 		}
-		if (isRefused && time.Since(refusedSince) > otherClusterWait) || !sleep.For(ctx, openRetry) {
+		isFinal := errors.Is(err, jobstore.ErrDamaged) || (isRefused && time.Since(refusedSince) > otherClusterWait)
+		if isFinal || !sleep.For(ctx, openRetry) {
 			return
 		}
 	}
