@@ -59,7 +59,7 @@ func (a *attempt) endInMemory(s *sessions.Entry) *durability.Pending {
 }
 
 // awaitCheckpoint holds the end of a call back until its session's memory is stored, if the session asks for
-// that. A tool's own error goes before that of the checkpoint.
+// that. A failed checkpoint replaces the tool's outcome, also its error, since the caller would take that outcome for stored.
 func (a *attempt) awaitCheckpoint(ctx context.Context, m driver.Message, ended error) (driver.Message, error) {
 	if a.grant == nil || !pool.IsDone(a.run.Done()) {
 		return m, ended
@@ -70,13 +70,31 @@ func (a *attempt) awaitCheckpoint(ctx context.Context, m driver.Message, ended e
 		a.checkpointSpan = nil
 		span.Finish(errdefs.Where{}, err)
 	}
-	if err == nil || ended != nil {
+	if err == nil || (ended != nil && !isOutcome(ended)) {
 		return m, ended
+	}
+	if ended != nil {
+		err = withErrorOfTool(err, ended)
 	}
 	if m.Release != nil {
 		m.Release()
 	}
 	return driver.Message{}, a.call.locate(err)
+}
+
+// isOutcome reports whether a tool has ended by itself with err.
+func isOutcome(err error) bool {
+	e := errdefs.Of(err)
+	return isOfTool(err) || (e.Ran && e.Reason != errdefs.Deadline && e.Reason != errdefs.Cancelled)
+}
+
+// withErrorOfTool adds a tool's error to that of its checkpoint. Tokens learn only that the tool has failed.
+func withErrorOfTool(ofCheckpoint, ofTool error) error {
+	const also = "; the tool has failed too"
+	e, failed := *errdefs.Of(ofCheckpoint), errdefs.Of(ofTool)
+	e.Public = e.PublicText() + also
+	e.Message += also + ": " + failed.Message
+	return &e
 }
 
 // noteUnanswered tells the session's worker that the caller gets err, and no result. A tool's error or refusal has

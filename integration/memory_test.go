@@ -420,6 +420,20 @@ func TestWhatCannotBePickledIsNamedAndTheLastCheckpointIsKept(t *testing.T) {
 	}
 }
 
+func TestFailedCheckpointIsToldAlthoughTheToolHasRaised(t *testing.T) {
+	t.Parallel()
+	h := newPlace(t).diaryHost(t, "session_durability=sync")
+	d := h.session(t, "ann")
+	d.add(1)
+	told := errdefs.Of(d.try("hide_lock_and_raise", nil))
+	if told.Reason != errdefs.InvalidResult || !strings.Contains(told.Message, "box") || !strings.Contains(told.Message, "wrong PIN") {
+		t.Errorf("the caller gets %v", told)
+	}
+	if public := told.PublicText(); strings.Contains(public, "wrong PIN") || !strings.Contains(public, "the tool has failed too") {
+		t.Errorf("a token gets %q", public)
+	}
+}
+
 func TestDamagedCheckpointIsAnErrorAndIsKept(t *testing.T) {
 	t.Parallel()
 	h := newPlace(t).diaryHost(t, "session_durability=sync")

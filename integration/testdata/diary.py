@@ -113,6 +113,11 @@ class Diary(Adapter):
         ctx.session.memory.setdefault("box", []).append(threading.Lock())
 
     @tool
+    def hide_lock_and_raise(self, ctx: Context) -> None:
+        self.hide_lock(ctx)
+        raise ValueError("wrong PIN")
+
+    @tool
     def remove(self, ctx: Context, key: str) -> None:
         del ctx.session.memory[key]
 

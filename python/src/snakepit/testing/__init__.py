@@ -59,6 +59,7 @@ from snakepit._tools.toolloop import ToolLoop
 from snakepit._values.codec import KEPT, forms_of
 from snakepit.testing import _memoryhost
 from snakepit.testing._jobarguments import check_names
+from snakepit.testing._memoryhost import with_error_of_tool
 from snakepit.testing._memoryjobs import JobRecord, JobStore, SubmittedJob
 from snakepit.testing._memorystate import SessionRecord
 
@@ -687,7 +688,7 @@ class _HarnessLink(Link):
         self.state: dict[str, Callable[..., object]] = {}
         """The host's tools for the session's state, memory and jobs."""
         self.on_run: Callable[[Call], errors.Error | None] = lambda _call: None
-        """Called at the end of a call whose tool has begun. Its error replaces a result."""
+        """Called at the end of a call whose tool has begun. Its error replaces the outcome."""
         self._tool = tool
         self._input = iter(chunks)
         self._host_tools = host_tools
@@ -731,7 +732,7 @@ class _HarnessLink(Link):
     def end(self, payload: bytes, error: errors.Error | None) -> None:
         if self.call is not None and self.call.started:
             unstored = self.on_run(self.call)
-            error = error or unstored
+            error = error if unstored is None else with_error_of_tool(unstored, error)
         with self.news:
             self.payload, self.error, self.ended = payload, error, True
             self.news.notify_all()

@@ -65,12 +65,14 @@ class MemoryRecord:
     def save(self, stay: Stay, state_version: int) -> dict[str, str]:
         """Takes a checkpoint, and gives the keys that it lacks with their reasons.
 
-        With sync, such a checkpoint doesn't replace the last one.
+        Such a checkpoint doesn't replace the last one with sync, or if that has one of these keys.
         """
         renew_trials(stay.memory)
         taken = snapshot.take(stay, check=lambda: None)
         left_out = {left.key: left.reason for left in taken.left_out}
         if left_out and stay.is_sync:
+            return left_out
+        if any(left.is_needed for left in taken.left_out):
             return left_out
         encoded = layout.encode(taken.layout)
         self.data = b"".join((len(encoded).to_bytes(4), encoded, *taken.parts))
@@ -94,6 +96,16 @@ class MemoryRecord:
         keys = ", ".join(f"{key} ({reason})" for key, reason in left_out.items())
         text = f"the tool has run, but these keys of the session's memory can't be pickled: {keys}"
         return _after_run(errors.make("invalid_result", text))
+
+
+def with_error_of_tool(unstored: errors.Error, error: errors.Error | None) -> errors.Error:
+    """Gives the error that a host does if a checkpoint fails, and perhaps its tool too."""
+    if error is None:
+        return unstored
+    if error.reason in ("deadline", "cancelled"):
+        return error
+    text = f"{unstored.message}; the tool has failed too: {error.message}"
+    return _after_run(errors.make(unstored.reason, text))
 
 
 def _after_run(error: errors.Error) -> errors.Error:
