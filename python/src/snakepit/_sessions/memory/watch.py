@@ -107,6 +107,8 @@ class Watch:
                 self._claim(buffer)
                 for pages in buffer.pages_of(stable, among=doubtful):
                     kernel.protect(pages)
+                if writtenpages.may_read_directly():  # only now, or a read could begin in between
+                    raise OSError("a device may write these pages")
         return (buffer.unread - written) | stable
 
     def _doubtful(self, buffer: _Buffer, kernel: WrittenPages) -> list[range]:

@@ -5,6 +5,7 @@ It needs Linux 6.7. A write to a protected page costs a fault, which the kernel 
 
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import fcntl
 import mmap
@@ -104,6 +105,15 @@ def own_ranges() -> list[range]:
                 start = ranges.pop().start
             ranges.append(range(start, stop))
     return ranges
+
+
+def may_read_directly() -> bool:
+    """Tells whether a file is open with O_DIRECT. VmPin lacks the pages that such a read pins."""
+    for name in os.listdir("/proc/self/fd"):  # noqa: PTH208  only the names count
+        with contextlib.suppress(OSError):  # it has been closed
+            if fcntl.fcntl(int(name), fcntl.F_GETFL) & os.O_DIRECT:
+                return True
+    return False
 
 
 def _may_pin(path: bytes) -> bool:
