@@ -2,6 +2,8 @@
 
 import pytest
 
+from snakepit import Context, errors, tool
+from snakepit.testing import Harness
 from test_memory_restores import worker_after
 
 pytestmark = pytest.mark.slow
@@ -235,3 +237,24 @@ def test_exception_as_a_namespace_keeps_its_arguments(tmp_path):
     with changed(tmp_path, ERROR, "", AS_NAMESPACE) as host:
         assert host.run("[*m['v'].args, m['v'].balance]") == ["ann", 100]
         assert host.run("type(m['v']) is types.SimpleNamespace") is True
+
+
+class Basket:
+    pass
+
+
+def test_attribute_that_a_restored_object_lacks_is_explained():
+    @tool
+    def coupon(ctx: Context, *, is_new_code: bool) -> None:
+        basket = ctx.session.memory.setdefault("basket", Basket())
+        return basket.coupon if is_new_code else None
+
+    with Harness(coupon, session="ann") as tools:
+        with pytest.raises(errors.ToolFailedError) as before:
+            tools.call("coupon", is_new_code=True)
+        tools.sleep()
+        with pytest.raises(errors.ToolFailedError) as after:
+            tools.call("coupon", is_new_code=True)
+    assert not before.value.hint
+    assert "`coupon = None`" in after.value.hint
+    assert "on_memory_migrate" in after.value.hint

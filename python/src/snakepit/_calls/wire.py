@@ -16,6 +16,7 @@ from snakepit import errors
 from snakepit._calls import breakpointhint, origins, pathhint, response, threadlimit
 from snakepit._calls.errordetails import details_of
 from snakepit._calls.hiddenerror import HiddenError, hidden, is_hidden
+from snakepit._sessions import restored
 from snakepit._tools.faults import MAX_FAULTS
 from snakepit.v1 import error_pb2
 
@@ -221,7 +222,8 @@ def _converted(raised: BaseException, where: errors.Where) -> errors.Error:
 def _hint_for(raised: BaseException) -> str:
     if threadlimit.is_cause_of(raised):
         return threadlimit.HINT
-    return pathhint.for_missing_file(raised) or breakpointhint.for_breakpoint(raised)
+    finders = pathhint.for_missing_file, breakpointhint.for_breakpoint, restored.hint_for
+    return next(filter(None, (find(raised) for find in finders)), "")
 
 
 def _check_fields(error: errors.Error) -> None:

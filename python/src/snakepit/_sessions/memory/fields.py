@@ -70,6 +70,8 @@ class Change:
         self.gained = {name: default for name, default in new.items() if name not in old}
         slots = slots_of(kind)
         self.new_slots = {name: slot for name, slot in slots.items() if name not in old_slots}
+        if old_slots:  # without them, the checkpoint may be too old to list any
+            self.gained |= dict.fromkeys(name for name in self.new_slots if name not in new)
         self._order = list(new)
         self._lost = [name for name in old if name not in new]
         self._had_fields = bool(old)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from typing_extensions import override
 
+from snakepit._sessions import restored
 from snakepit._sessions.memory import dicts, fields, native
 
 if TYPE_CHECKING:
@@ -90,7 +91,11 @@ def check(
     """
     changed: dict[type, list[fields.Change]] = {}  # a migration may make one class of several
     for kind, old_style, old_fields, *old_slots in shapes:
-        if not isinstance(kind, type) or issubclass(kind, SimpleNamespace) or _has_own_hook(kind):
+        if not isinstance(kind, type) or issubclass(kind, SimpleNamespace):
+            continue
+        if _has_own_hook(kind) or not fields.of(kind):
+            restored.note(kind)
+        if _has_own_hook(kind):
             continue
         _check_style(kind, old_style, _style_of(kind))
         is_chosen = fields.origin_of(kind) in chosen
