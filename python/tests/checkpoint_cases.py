@@ -177,26 +177,36 @@ MEMORY_KEEPS = [
     ),
     Kept(
         "arrays of numpy that share bytes, such as an array and its slice",
-        "They go on sharing them, and what lies between their items is stored too. If that is more "
-        "than 1 MiB and more than they have, as for two views of one column, they are copies.",
+        "They go on sharing them, and what lies between their items is stored too.",
         "a = np.zeros((4, 4)); big = np.zeros(1 << 20)\n"
         "x = [a, a[::-1, 1], np.broadcast_to(a[0], (2, 4)), big[:3], big[1:4]]",
         "x[0].fill(1) or x[3].fill(2) or [x[1].sum(), x[2].sum(), x[4].sum()] == [4, 8, 4]"
         " and not x[2].flags.writeable and x[3].base.nbytes == 32",
     ),
     Kept(
-        "a view of an array of objects or of a subclass, an `np.memmap`, or an object's `vars()`",
-        "It's a copy.",
-        "a = np.zeros(4, object); p = Point(1)\n"
-        "x = [a, a[1:], p, vars(p), np.memmap(tempfile.TemporaryFile(), shape=1)]",
-        "not np.shares_memory(x[0], x[1]) and vars(x[2]) is not x[3] and x[4].filename is None",
+        "an array over a `bytearray`",
+        "It goes on sharing those bytes, and all of them are stored. So `copy()` a small part.",
+        "b = bytearray(4); x = [b, np.frombuffer(b, 'u1')]",
+        "x[1].fill(1) or all(x[0])",
     ),
     Kept(
-        "an array over the bytes of a frame, an index, a tensor or a `bytearray`",
-        "It's a copy. Tensors keep their gradients, and the storages that they share.",
-        "b = bytearray(4); a = np.zeros(4); import pandas as pd\n"
-        "x = [b, np.frombuffer(b, 'u1'), a, pd.Series(a, copy=False)]",
-        "x[1].fill(1) or x[2].fill(1) or not any(x[0]) and not x[3].any()",
+        "a read-only view of a frame or a tensor, or an object's `vars()`",
+        "It's a copy.",
+        "s = pd.Series([0.0]); v = s.to_numpy().view(); v.flags.writeable = False; p = Point(1)\n"
+        "x = [s, v, p, vars(p)]",
+        "not np.shares_memory(x[0].to_numpy(), x[1]) and vars(x[2]) is not x[3]",
+    ),
+    Kept(
+        "an `np.memmap` whose writes reach no named file, as with the modes `r` and `c`",
+        "It's a copy.",
+        "x = np.memmap(tempfile.TemporaryFile(), shape=1)",
+        "x.filename is None",
+    ),
+    Kept(
+        "a long chain or a large graph of objects",
+        "It's restored. From a few hundred links on, each checkpoint takes several times as long.",
+        "x = None\nfor _ in range(5000): x = [x]",
+        "functools.reduce(lambda link, _: link[0], range(5000), x) is None",
     ),
     Kept(
         "a large array",
@@ -248,6 +258,14 @@ CHANGES = [
         "(x.tags, x.balance) == ([], 100)",
     ),
     Change("has gained a field without a default", REFUSED, PLAIN, PLAIN + "\n    fee: int", None),
+    Change(
+        "has gained an entry in `__slots__`",
+        REFUSED,
+        "class Account:\n    __slots__ = ('owner', 'balance')\n"
+        "    def __init__(self, owner, balance): self.owner = owner",
+        "class Account:\n    __slots__ = ('owner', 'balance', 'fee')",
+        None,
+    ),
     Change("has renamed a field", REFUSED, PLAIN, PLAIN.replace("balance", "cents"), None),
     Change(
         "has lost a field",
@@ -449,9 +467,20 @@ Between two checkpoints, 16 assignments are tried, and after these only types
 that are known to fail. A value that replaces one of the same type isn't tried, and neither is a
 change in place.
 
+Tensors keep their gradients, and go on sharing their storages.
+
+Some objects can't go on sharing their bytes after a restore. If you can write to both of them, the
+checkpoint fails, and its error names both keys. Store a `copy()` of one of them instead:
+
+- an array, and a data frame or a tensor over the same bytes
+- an array of objects and its slice, or the same for an array whose class has its own pickling hooks
+- an array and the file that it writes to, as for an `np.memmap` with the mode `r+`
+
 ## Classes that new code has changed
 
 [`on_memory_migrate`](../sessions.md#new-code-and-old-checkpoints) can load a refused checkpoint.
+The rows about fields hold for classes that declare them: dataclasses, named tuples, classes with
+`__slots__`, and the classes of pydantic, attrs and msgspec.
 
 {table(("the class", "after a restore"), CHANGES)}
 

@@ -132,7 +132,8 @@ def test_marker_that_is_gone_is_an_error(tmp_path):
 
 @pytest.mark.slow
 def test_mapped_array_of_a_subclass_comes_back_as_a_copy(tmp_path):
-    with after(tmp_path, f"Mapped({str(tmp_path / 'f')!r}, mode='w+', shape=2)", SOURCE) as host:
+    (tmp_path / "f").write_bytes(bytes(2))
+    with after(tmp_path, f"Mapped({str(tmp_path / 'f')!r}, mode='c')", SOURCE) as host:
         assert host.run("[m['v'][0].filename, m['v'][0].tolist()]") == [None, [0, 0]]
 
 

@@ -166,7 +166,7 @@ def test_memory_goes_through_every_python_of_the_machine(tmp_path):
     (tmp_path / "snakepit/__init__.py").write_text("")
     for version in versions:
         place = ["--target", tmp_path / version, "--python-version", version]
-        needs = ["cloudpickle", "msgspec", "typing-extensions"]
+        needs = ["cloudpickle", "msgspec", "ormsgpack", "typing-extensions"]
         ask("install", sys.prefix, *place, "--only-binary", ":all:", *needs)
     stored = b""
     for uses, version in enumerate(versions, 1):

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from snakepit._interpreter.confined import objects, paths, views
 from snakepit._interpreter.confined.imported import class_of
-from snakepit._sessions.memory import overlaps, tensors
+from snakepit._sessions.memory import overlaps
 from snakepit._sessions.memory.image import Allocation
 
 if TYPE_CHECKING:
@@ -119,7 +119,7 @@ def _spans_of(value: Any) -> list[_Span]:
         return [_span_of(numpy.frombuffer(value, "u1"), value)]
     if issubclass(kind, class_of("torch", "Tensor")):
         span, storage = _span_of(value.detach().numpy(), value), value.untyped_storage().data_ptr()
-        return [replace(span, owner=storage) if tensors.keeps_storage(value) else span]
+        return [replace(span, owner=storage)]
     if issubclass(kind, class_of("pyarrow.lib", "Array")):
         buffers = [buffer for buffer in value.buffers() if buffer is not None]
         return [_Span(b.address, b.address + b.size, id(value)) for b in buffers]

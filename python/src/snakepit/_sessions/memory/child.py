@@ -38,6 +38,7 @@ _SIGN: Final = b"."
 _TAKEN: Final = b"T"
 _BASELINE: Final = b"B"  # and a part of it
 _MAX_MESSAGE: Final = 16 << 10
+_MAX_LEFT_OUT: Final = 32  # so many names fit a message
 
 # With any other failure, a value may only miss a file or a device of the worker.
 _SURE_FAILURES: Final = (TypeError, AttributeError, RecursionError, pickle.PicklingError)
@@ -55,6 +56,8 @@ class Report(msgspec.Struct):
     trouble: str = ""
     """What has gone wrong because it's a forked child."""
     has_died: bool = False
+    left_out: list[str] = []
+    """The first keys that its checkpoint lacks."""
 
 
 class Child:
@@ -178,7 +181,8 @@ class _Job:
         baseline, step = msgspec.msgpack.encode(tracker.baseline), _MAX_MESSAGE - len(_BASELINE)
         for at in range(0, len(baseline), step):
             self._line.send(_BASELINE + baseline[at : at + step])
-        return Report(size=taken.layout.size(), seconds=seconds)
+        left_out = [left.key for left in taken.left_out[:_MAX_LEFT_OUT]]
+        return Report(size=taken.layout.size(), seconds=seconds, left_out=left_out)
 
     def _pickle(self) -> Snapshot:
         random.setstate(self._random)  # a fork seeds it anew, and the memory may refer to it

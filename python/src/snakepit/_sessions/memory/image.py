@@ -95,10 +95,14 @@ class Allocation(mmap.mmap):
     """A mapping that only holds restored values, and has no file."""
 
 
+class _SmallAllocation(bytearray):
+    """The same on the heap. No memory has this object itself, as it may have a bytearray."""
+
+
 def allocate(size: int) -> memoryview:
     """Gives zeroed bytes. Large ones go back to the system when they are freed."""
     if size < _MIN_MAPPING:
-        return memoryview(bytearray(size))
+        return memoryview(_SmallAllocation(size))
     mapping = Allocation(-1, size, flags=mmap.MAP_PRIVATE)
     with contextlib.suppress(AttributeError, OSError):  # this system has no huge pages
         mapping.madvise(mmap.MADV_HUGEPAGE)  # a fork then copies 512 times fewer entries

@@ -17,12 +17,16 @@ class SharedMappings:
     def __init__(self) -> None:
         """Reads those of this process."""
         self.ranges: list[range] = []
+        self.of_files: list[range] = []
+        """Those whose file still has a name."""
         self.inodes: set[int] = set()
         """Those of the mapped files."""
         for line in _maps().splitlines():
             if b" rw-s " in line and not any(name in line for name in _NO_VALUES):
                 start, end = line.partition(b" ")[0].split(b"-")
                 self.ranges.append(range(int(start, 16), int(end, 16)))
+                if not line.endswith(b" (deleted)"):
+                    self.of_files.append(self.ranges[-1])
                 self.inodes.add(int(line.split()[4]))
 
     def overlap(self, view: memoryview) -> bool:

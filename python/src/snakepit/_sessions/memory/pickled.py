@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from snakepit import errors
 from snakepit._sessions.memory.layout import FORMAT_WITH_FILES
 from snakepit._sessions.memory.loss import MAX_KEYS, MemoryLoss, combined
 
@@ -28,6 +29,8 @@ class LeftOut:
     key: str
     reason: str
     kind: type[Exception]
+    is_needed: bool = False
+    """The last checkpoint has a value for it, and the host would let this one replace that."""
 
 
 @dataclass(slots=True)
@@ -48,6 +51,18 @@ class Snapshot:
         if files.left_out:
             lost = MemoryLoss(keys=tuple(files.left_out[:MAX_KEYS]))
             self.layout.loss = combined(self.layout.loss, lost)
+
+    def refuse_loss(self) -> None:
+        """Keeps a checkpoint from replacing a good value by nothing.
+
+        Raises:
+            InvalidResultError: it would.
+        """
+        needed = [f"{left.key} ({left.reason})" for left in self.left_out if left.is_needed]
+        if needed:
+            text = f"these keys of the memory can't be pickled any more: {', '.join(needed[:8])}"
+            hint = "the last checkpoint is kept, until a call has replaced or removed these values"
+            raise errors.InvalidResultError(text, hint=hint)
 
     def changeable_size(self) -> int:
         """Counts the bytes of the parts that calls can change."""

@@ -29,6 +29,7 @@ from snakepit._sessions.memory import (
     wrappers,
 )
 from snakepit._sessions.pickling import cloud
+from snakepit._sessions.pickling.deep import DeepPickler
 from snakepit._sessions.pickling.pickler import Pickler, Rule
 from snakepit._values.annotations import make_readable
 
@@ -53,10 +54,13 @@ class _Reducers(dict[type, Any]):
         super().__init__(known)
         self._meet = meet
         self._overlaps = overlaps
+        self._storages = tensors.Storages(None)
         self.found: list[type] = []
         """The further classes that the present pickle has objects of."""
 
-    def forget_found(self) -> None:
+    def begin_pickle(self) -> None:
+        note = None if self._overlaps is None else self._overlaps.note_storage
+        self._storages = tensors.Storages(note)
         while self.found:
             del self[self.found.pop()]
 
@@ -65,7 +69,7 @@ class _Reducers(dict[type, Any]):
             raise KeyError(kind)
         if self._meet is not None:
             self._meet(kind)
-        self[kind] = tensors.reducer_of(kind) or reducer_of(kind)
+        self[kind] = tensors.reducer_of(kind, self._storages) or reducer_of(kind)
         if self._overlaps is not None:
             self[kind] = self._overlaps.reducer_of(kind, self[kind])
         if not ofworker.is_of_adapter(kind):  # no pickle names that class
@@ -192,10 +196,12 @@ def dumper(
     with_shapes: bool = False,
     meet: Callable[[type], None] | None = None,
     overlaps: Overlaps | None = None,
+    is_deep: bool = False,
 ) -> Callable[[dict[Any, Any], Sink], None]:
     """Makes a function that pickles some items of a memory. Pickler explains most arguments.
 
-    meet gets each class before the first of its objects is reduced.
+    meet gets each class before the first of its objects is reduced. With is_deep the function is
+    slower, takes no stand_in, and follows any number of links.
     """
     reducers = _Reducers({**cloud.REDUCERS, **copies.reducers()}, meet, overlaps)
     reducers.pop(io.TextIOWrapper, None)  # cloudpickle would turn an open file into a StringIO
@@ -207,9 +213,12 @@ def dumper(
     reducers[type(memory)] = reduce_memory
 
     def dump(items: dict[Any, Any], sink: Sink) -> None:
-        pickler = Pickler(sink, rules, reducers, stand_in)
-        reducers.forget_found()
-        pair = memory, items
+        reducers.begin_pickle()
+        if is_deep:
+            pickler = DeepPickler(sink, rules, reducers)
+            pair = pickler.flattened((memory, items))
+        else:
+            pickler, pair = Pickler(sink, rules, reducers, stand_in), (memory, items)
         pickler.dump(shapes.Checked(pair, reducers.found) if with_shapes else pair)
 
     return dump

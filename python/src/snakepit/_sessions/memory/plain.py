@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from typing_extensions import override
 
 from snakepit._sessions.memory.memory import Memory
+from snakepit._sessions.pickling.deferred import Call
 
 if TYPE_CHECKING:
     from snakepit._sessions.memory.overlaps import Overlaps
@@ -42,11 +43,10 @@ class _Pickler(pickle.Pickler):
         """Isn't called for numbers, texts, bytes, and the built-in collections."""
         if value is self.memory:
             return Memory, ()
-        if value is Memory or value is dict or type(value) is Arranged:
+        if value is Memory or value is dict or type(value) in (Arranged, Call):
             return NotImplemented
         if type(value) is getattr(sys.modules.get("numpy"), "ndarray", None):
-            self.overlaps.note(value)
-            return NotImplemented
+            return self.overlaps.reduce_array(value)
         if _is_of_array(value):
             return NotImplemented
         raise pickle.PicklingError

@@ -166,6 +166,7 @@ def _take(stay: Stay, check: Callable[[], None]) -> Snapshot | None:
 def _write_in_child(stay: Stay, taken: Snapshot | None, store: Connection) -> Taken | None:
     """Returns None if the fork has failed, and nothing is written."""
     with _place(_children, store.check):
+        keys = list(stay.memory)
         try:
             child = Child(stay, taken, store)
         except OSError:
@@ -176,6 +177,8 @@ def _write_in_child(stay: Stay, taken: Snapshot | None, store: Connection) -> Ta
             report = child.finish(store.check)
             _conclude(stay, report, has_pickled=taken is None)
             sent = child.baseline()
+    if taken is None:
+        stay.note_pickled(keys, report.left_out)
     is_unread = stay.files is not None and stay.files.has_skipped
     return Taken(stay.tracker.note(sent.layout, sent.chunks, sent.files), is_unread=is_unread)
 

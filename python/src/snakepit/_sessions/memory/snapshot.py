@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pickle
 import sys
 import time
 from functools import partial
@@ -22,10 +23,10 @@ from snakepit._sessions.memory.pickled import LeftOut, Snapshot
 from snakepit._sessions.pickling import failures
 
 if TYPE_CHECKING:
-    import pickle
     from collections.abc import Callable
 
     from snakepit._sessions.memory.layout import Saved
+    from snakepit._sessions.memory.sharedbytes import Conflict, Span
     from snakepit._sessions.memory.stay import Stay
 
 
@@ -52,18 +53,9 @@ def take(
         Exception: a failure that no key is at fault for.
     """
     end = None if budget is None else time.thread_time() + budget
-    items = dict(stay.memory)
-    left_out: list[LeftOut] = []
-    new_sink, overlaps = partial(_Parts, check, end), Overlaps()
-    sink = new_sink()
-    if stay.is_plain:
-        stay.is_plain = plain.dump(stay.memory, stay.key_order.arranged(items), sink, overlaps)
-    if not stay.is_plain:
-        overlaps = Overlaps()
-        sink, left_out = _dump_what_can_be(stay, items, new_sink, meet, overlaps)
-    if overlaps.find():
-        sink, more = _dump_what_can_be(stay, items, new_sink, meet, overlaps)
-        left_out += more
+    pickling = _Pickling(stay, partial(_Parts, check, end), meet)
+    sink = pickling.run()
+    left_out, items = pickling.left_out, pickling.items
     keys = tuple(left.key for left in left_out[:MAX_KEYS])
     loss = combined(stay.loss, MemoryLoss(keys=keys) if keys else None)
     taken = sink.snapshot(loss, left_out, stay.newly_saved or stay.saved)
@@ -73,46 +65,86 @@ def take(
     return taken
 
 
-def _dump_what_can_be(
-    stay: Stay,
-    items: dict[Any, Any],
-    new_sink: Callable[[], _Parts],
-    meet: Callable[[type], None] | None,
-    overlaps: Overlaps,
-) -> tuple[_Parts, list[LeftOut]]:
-    """Pickles items, after it has removed those that fail."""
-    dump = picklers.dumper(stay.memory, with_shapes=True, meet=meet, overlaps=overlaps)
-    left_out: list[LeftOut] = []
-    while True:
-        sink = new_sink()
-        try:
-            dump(stay.key_order.arranged(items), sink)
-        except Exception as e:
-            if failures.is_passing(e):
-                raise
-            found = _remove_faulty(items, lambda item: dump(item, new_sink()))
-            if not found:
-                raise
-            left_out += found
-        else:
-            return sink, left_out
+class _Pickling:
+    """Pickles a memory's items, and removes those that can't be stored."""
 
+    def __init__(
+        self, stay: Stay, new_sink: Callable[[], _Parts], meet: Callable[[type], None] | None
+    ) -> None:
+        self.items = dict(stay.memory)
+        self.left_out: list[LeftOut] = []
+        self._stay = stay
+        self._new_sink = new_sink
+        self._meet = meet
 
-def _remove_faulty(items: dict[Any, Any], dump: Callable[[dict[Any, Any]], None]) -> list[LeftOut]:
-    """Pickles each item alone, and removes those that fail."""
-    found, good = [], {}
-    for key, value in items.items():
-        try:
-            dump({key: value})
-        except Exception as e:
-            if failures.is_passing(e):
-                raise
-            found.append(LeftOut(failures.name_of(key), failures.reason_of(e), type(e)))
-        else:
-            good[key] = value
-    items.clear()
-    items.update(good)
-    return found
+    def run(self) -> _Parts:
+        keys = self.items.copy()
+        sink, overlaps = self._first_pickle()
+        while (conflict := overlaps.conflict()) is not None:
+            self._remove_sharing(conflict)
+            sink, overlaps = self._first_pickle()
+        if overlaps.find():
+            sink = self._dump(self._stay.key_order.arranged(self.items), overlaps)
+        self._stay.note_pickled(keys, {left.key for left in self.left_out})
+        return sink
+
+    def _first_pickle(self) -> tuple[_Parts, Overlaps]:
+        stay = self._stay
+        while True:
+            arranged, overlaps = stay.key_order.arranged(self.items), Overlaps()
+            if stay.is_plain:
+                sink = self._new_sink()
+                if plain.dump(stay.memory, arranged, sink, overlaps):
+                    return sink, overlaps
+                stay.is_plain = False
+                continue
+            try:
+                return self._dump(arranged, overlaps), overlaps
+            except Exception as e:
+                if failures.is_too_deep(e) and not stay.is_deep:
+                    stay.is_deep = True
+                elif failures.is_passing(e) or not self._remove_faulty():
+                    raise
+
+    def _dump(self, items: Any, overlaps: Overlaps) -> _Parts:
+        stay, sink = self._stay, self._new_sink()
+        dump = picklers.dumper(
+            stay.memory, with_shapes=True, meet=self._meet, overlaps=overlaps, is_deep=stay.is_deep
+        )
+        dump(items, sink)
+        return sink
+
+    def _remove_faulty(self) -> bool:
+        """Pickles each item alone, and removes those that fail. Tells whether it may try again."""
+        before = len(self.items)
+        for key, value in list(self.items.items()):
+            try:
+                self._dump({key: value}, Overlaps())
+            except Exception as e:
+                if failures.is_passing(e):
+                    raise
+                if failures.is_too_deep(e) and not self._stay.is_deep:
+                    self._stay.is_deep = True
+                    return True
+                self._remove(key, failures.reason_of(e), type(e))
+        return len(self.items) < before
+
+    def _remove_sharing(self, conflict: Conflict) -> None:
+        first = self._key_with(conflict.first)
+        last = first if conflict.second is None else self._key_with(conflict.second)
+        self._remove(last, conflict.reason(failures.name_of(first)), pickle.PicklingError)
+
+    def _key_with(self, span: Span) -> Any:
+        for key, value in self.items.items():
+            self._dump({key: value}, alone := Overlaps())
+            if any(span.is_like(other) for other in alone.spans()):
+                return key
+        raise RuntimeError("the memory's arrays changed during iteration")  # a passing failure
+
+    def _remove(self, key: Any, reason: str, kind: type[Exception]) -> None:
+        is_needed = not self._stay.is_sync and key in self._stay.stored_keys
+        self.left_out.append(LeftOut(failures.name_of(key), reason, kind, is_needed))
+        del self.items[key]
 
 
 class _Parts:

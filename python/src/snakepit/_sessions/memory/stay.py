@@ -13,8 +13,10 @@ from snakepit._sessions.memory.layout import Saved
 from snakepit._sessions.memory.loss import MemoryLoss, combined
 from snakepit._sessions.memory.memory import Memory, renew_trials
 from snakepit._sessions.memory.tracker import Tracker
+from snakepit._sessions.pickling import failures
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
     from pathlib import Path
 
     from snakepit._sessions.memory.askers import Askers
@@ -64,6 +66,10 @@ class Stay:
     """The ids of the calls of which the host says that their callers get no result."""
     is_plain: bool = True
     """No checkpoint has met a value that the module plain can't pickle."""
+    is_deep: bool = False
+    """A checkpoint has met more links than a pickler can follow."""
+    stored_keys: frozenset[object] = frozenset()
+    """The keys that a checkpoint has had, and that have been in the dict ever since."""
     is_slow: bool = False
     """Its last pickle took too long for the worker's own process."""
     can_pickle_in_child: bool = True
@@ -81,6 +87,15 @@ class Stay:
     stored_until: float = field(default_factory=time.monotonic)
     """A call that has ended before this time has left no change that only the dict has."""
     _lock: threading.Lock = field(default_factory=threading.Lock)
+
+    def __post_init__(self) -> None:
+        self.stored_keys = frozenset(self.memory)
+
+    def note_pickled(self, keys: Collection[object], left_out: Collection[str]) -> None:
+        """Takes the dict's keys at a checkpoint, and the names of those that it lacks."""
+        if left_out:
+            keys = [k for k in keys if k in self.stored_keys or failures.name_of(k) not in left_out]
+        self.stored_keys = frozenset(keys)
 
     def begin_checkpoint(self, saved: Saved | None, *, is_unused: bool) -> None:
         """Takes what the host has of on_session_save. It may be repeated."""

@@ -69,10 +69,18 @@ def _reduce_column(column: Any) -> Any:
 def _reduce_array(array: Any) -> Any:
     """Adds the attributes of an array of a subclass, which numpy leaves out."""
     make, arguments, state = array.__reduce__()
-    own = getattr(array, "__dict__", {})
-    if isinstance(array, sys.modules["numpy"].memmap):  # the copy maps no file
-        own = {**own, **dict.fromkeys(("_mmap", "filename", "offset", "mode"))}
-    return make, arguments, (state, own), None, None, fill_array
+    return make, arguments, (state, attributes_of(array)), None, None, fill_array
+
+
+def attributes_of(array: Any) -> dict[str, Any] | None:
+    """Gives what an array of a subclass has beside its items; None if its own pickle knows that."""
+    numpy, own = sys.modules["numpy"], getattr(array, "__dict__", {})
+    bases = numpy.ndarray, getattr(sys.modules.get("numpy.ma.core"), "MaskedArray", numpy.ndarray)
+    if not any(_pickles_like(type(array), base) for base in bases):
+        return None
+    if isinstance(array, numpy.memmap):  # the copy maps no file
+        return {**own, **dict.fromkeys(("_mmap", "filename", "offset", "mode"))}
+    return own
 
 
 def _reduce_masked(array: Any) -> Any:

@@ -71,6 +71,7 @@ class Tracker:
             watches: the large parts are the adapter's own, and the kernel may watch them.
             reads_all: the kernel's word that they are unchanged doesn't count this time.
         """
+        taken.refuse_loss()
         watch, chunks = Watch(check, reads_all=reads_all), list[Chunk]()
         for part in taken.parts:
             view = memoryview(part)

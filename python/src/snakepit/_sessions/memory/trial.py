@@ -85,7 +85,12 @@ def run(memory: dict[Any, Any], key: object, value: object) -> None:
         TypeError: either fails.
     """
     with _refusing(key, "pickled"):
-        picklers.dumper(memory, _RULES)({key: value}, _FirstFrame())
+        try:
+            picklers.dumper(memory, _RULES)({key: value}, _FirstFrame())
+        except Exception as e:
+            if not failures.is_too_deep(e):
+                raise
+            picklers.dumper(memory, _RULES, is_deep=True)({key: value}, _FirstFrame())
     with _refusing(key, "unpickled"):
         _load_beginning(memory, {key: value})
 
@@ -109,8 +114,14 @@ def _refusing(key: object, step: str) -> Iterator[None]:
 
 def _load_beginning(memory: dict[Any, Any], item: dict[Any, Any]) -> None:
     sink = _Beginning()
-    with contextlib.suppress(_Enough):
+    try:
         picklers.dumper(memory, _RULES_OF_LOAD)(item, sink)
+    except _Enough:
+        pass
+    except Exception as e:
+        if failures.is_too_deep(e):  # the first step has accepted that depth
+            return
+        raise
     Unpickler(PieceReader([memoryview(piece) for piece in (*sink.pieces, _CUT)])).load()
 
 

@@ -23,6 +23,11 @@ def is_passing(failure: Exception) -> bool:
     return isinstance(failure, MemoryError)
 
 
+def is_too_deep(failure: Exception) -> bool:
+    """Tells whether a pickler has run out of recursions. cloudpickle wraps that error."""
+    return isinstance(failure, RecursionError) or isinstance(failure.__cause__, RecursionError)
+
+
 def name_of(key: object) -> str:
     """Names a key for people."""
     return _cut(key if isinstance(key, str) else reprlib.repr(key), _MAX_KEY)
