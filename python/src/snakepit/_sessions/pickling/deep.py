@@ -37,7 +37,11 @@ _ATOMS: Final = frozenset(
     {type(None), bool, int, float, str, bytes, bytearray, pickle.PickleBuffer}
 )
 _CODE: Final = (type, FunctionType, BuiltinFunctionType, ModuleType)
-_EMPTY: Final[dict[Any, bytes]] = {list: pickle.EMPTY_LIST, dict: pickle.EMPTY_DICT, set: pickle.EMPTY_SET}
+_EMPTY: Final[dict[Any, bytes]] = {
+    list: pickle.EMPTY_LIST,
+    dict: pickle.EMPTY_DICT,
+    set: pickle.EMPTY_SET,
+}
 
 
 class _Reduced:
