@@ -2,9 +2,11 @@
 package uvproject
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"github.com/snakepit-go/snakepit/internal/files"
 )
@@ -70,11 +72,17 @@ func has(dir, name string) bool {
 	return err == nil
 }
 
-// isMember reports whether the lock in root has the project in dir, in the form that a workspace's members have.
+// isMember reports whether the lock in root lists the project in dir among its workspace's members. The source alone doesn't
+// tell: a path dependency has the same ones.
 func isMember(dir, root string) bool {
 	relative, _ := filepath.Rel(root, dir)                // both are absolute
 	lock, _ := os.ReadFile(filepath.Join(root, LockFile)) // a missing lock has no members
-	source := `(editable|virtual) *= *"` + regexp.QuoteMeta(filepath.ToSlash(relative)) + `"`
-	found, _ := regexp.Match(source, lock) // a path that isn't UTF-8 is in no lock
-	return found
+	members := regexp.MustCompile(`\[manifest\]\s+members *= *\[([^\]]*)\]`).FindSubmatch(lock)
+	if members == nil {
+		return false
+	}
+	local := regexp.MustCompile(`\bname *= *("[^"]+")\s+(?:version *=.*\s+)?source *= *\{ *(?:editable|virtual|directory) *= *"([^"]+)"`)
+	return slices.ContainsFunc(local.FindAllSubmatch(lock, -1), func(found [][]byte) bool {
+		return string(found[2]) == filepath.ToSlash(relative) && bytes.Contains(members[1], found[1])
+	})
 }

@@ -29,7 +29,11 @@ func folder(t *testing.T, files ...string) string {
 
 func TestNearestProjectCountsIfALockCoversIt(t *testing.T) {
 	t.Parallel()
-	workspace := []string{"app/pyproject.toml", "pyproject.toml", `uv.lock=source = { virtual = "app" }`}
+	locked := func(member, lines string) []string {
+		lock := "[manifest]\nmembers = [\n    \"" + member + "\",\n    \"root\",\n]\n\n[[package]]\nname = \"shop\"\n" + lines
+		return []string{"app/pyproject.toml", "pyproject.toml", "uv.lock=" + lock}
+	}
+	workspace := locked("shop", `source = { virtual = "app" }`)
 	for name, c := range map[string]struct {
 		files          []string
 		top, dir, root string
@@ -37,6 +41,8 @@ func TestNearestProjectCountsIfALockCoversIt(t *testing.T) {
 		"no lock":                  {files: []string{"app/pyproject.toml"}, top: "."},
 		"its own lock":             {files: []string{"app/pyproject.toml", "app/uv.lock"}, top: "app", dir: "app", root: "app"},
 		"a workspace's lock":       {files: workspace, top: ".", dir: "app", root: "."},
+		"a member that is copied":  {files: locked("shop", "version = \"1\"\nsource = { directory = \"app\" }"), top: ".", dir: "app", root: "."},
+		"a path dependency":        {files: locked("shop2", `source = { editable = "app" }`), top: "."},
 		"another project's lock":   {files: []string{"app/pyproject.toml", "pyproject.toml", `uv.lock=source = { virtual = "." }`}, top: "."},
 		"a workspace above top":    {files: workspace, top: "app"},
 		"a project above top":      {files: []string{"pyproject.toml", "uv.lock"}, top: "app"},
