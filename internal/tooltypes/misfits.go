@@ -52,6 +52,7 @@ func streamMisfits(generated, running Source, client, tool *Signature) (found []
 type comparison struct {
 	sender, receiver string
 	arguments        bool
+	sendsSynonyms    bool                  // the sender may use each key of a field
 	known            map[[2]*Type][]string // ends the recursion of structs
 }
 
@@ -137,7 +138,7 @@ func (c comparison) members(sent, taken *Type) (found []string) {
 
 func (c comparison) sentFields(sent, taken *Type) (found []string) {
 	for _, f := range sent.Fields {
-		other, ok := taken.field(f.Key)
+		other, ok := c.readerOf(f, sent, taken)
 		switch {
 		case ok:
 			found = append(found, at(f.path(), append(c.defaults(f, other), c.values(f.Type, other.Type)...))...)
@@ -152,6 +153,18 @@ func (c comparison) sentFields(sent, taken *Type) (found []string) {
 		found = append(found, ": the tool takes no further keys")
 	}
 	return found
+}
+
+// readerOf returns the field of the receiver that gets a sent field.
+func (c comparison) readerOf(f Field, sent, taken *Type) (Field, bool) {
+	if !c.arguments {
+		return taken.field(f.Key)
+	}
+	other, ok := taken.readerOf(f.Key, sent.hasField)
+	if c.sendsSynonyms && slices.ContainsFunc(f.Synonyms, func(key string) bool { return !slices.Contains(other.keys(), key) }) {
+		return Field{}, false
+	}
+	return other, ok
 }
 
 func (c comparison) defaults(sent, taken Field) []string {
@@ -170,8 +183,8 @@ func (c comparison) defaults(sent, taken Field) []string {
 
 func (c comparison) unsentFields(sent, taken *Type) (found []string) {
 	for _, f := range taken.Fields {
-		_, ok := sent.field(f.Key)
-		if !ok && (f.Default == Required || !c.arguments) {
+		isSent := sent.hasField(f.Key) || (c.arguments && slices.ContainsFunc(f.Synonyms, sent.hasField))
+		if !isSent && (f.Default == Required || !c.arguments) {
 			found = append(found, fmt.Sprintf("%s: %s expects it, and %s has no such field", f.path(), c.receiver, c.sender))
 		}
 	}
@@ -193,6 +206,27 @@ func (t *Type) field(key string) (Field, bool) {
 		return Field{}, false
 	}
 	return t.Fields[i], true
+}
+
+func (t *Type) hasField(key string) bool {
+	_, ok := t.field(key)
+	return ok
+}
+
+// keys lists the keys that the worker reads for a field of an argument, the preferred one first.
+func (f Field) keys() []string { return append([]string{f.Key}, f.Synonyms...) }
+
+// readerOf returns the field of a struct that reads a key of an argument. A field reads the first of its keys that is given.
+func (t *Type) readerOf(key string, isGiven func(string) bool) (Field, bool) {
+	if f, ok := t.field(key); ok {
+		return f, true
+	}
+	for _, f := range t.Fields {
+		if first := slices.IndexFunc(f.Synonyms, isGiven); first >= 0 && f.Synonyms[first] == key && !isGiven(f.Key) {
+			return f, true
+		}
+	}
+	return Field{}, false
 }
 
 // String writes the type much as a hint in Python does.

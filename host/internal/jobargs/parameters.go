@@ -39,6 +39,9 @@ func ParametersOf(inputSchema string) Parameters {
 	return p
 }
 
+// Binds reports whether the schema says what its tool takes, and doesn't only describe that.
+func (p Parameters) Binds() bool { return p.keys != nil }
+
 // Check refuses encoded arguments that can't be stored, have an unknown name, or lack a required one.
 func (p Parameters) Check(args []byte) error {
 	given, err := namesOf(args)

@@ -12,6 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/internal/names"
+	"github.com/snakepit-go/snakepit/internal/tooltypes"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -43,19 +44,9 @@ func (s *schemas) parametersOf(schema string) jobargs.Parameters {
 func (l *Layer) Misfits(ctx context.Context, pool string, before []driver.OfferedTool, after []driver.Tool) (string, error) {
 	var found []string
 	for _, was := range before {
-		i := slices.IndexFunc(after, func(t driver.Tool) bool { return t.Name == was.Name })
-		check := func([]byte) error { return errdefs.New(errdefs.ToolNotFound, "the tool is gone") }
-		if i >= 0 {
-			now, earlier := jobargs.ParametersOf(after[i].InputSchema), jobargs.ParametersOf(was.InputSchema)
-			if now.TakesAllOf(earlier) {
-				continue
-			}
-			check = func(args []byte) error {
-				if earlier.Check(args) != nil {
-					return nil //nolint:nilerr // The change isn't what makes it fail.
-				}
-				return now.Check(args)
-			}
+		check := checkOfChange(was.Tool, after)
+		if check == nil {
+			continue
 		}
 		some, err := l.misfitsOf(ctx, pool, was.Name, check)
 		if err != nil {
@@ -70,6 +61,36 @@ func (l *Layer) Misfits(ctx context.Context, pool string, before []driver.Offere
 		found = append(found[:maxNamedJobs], "and more")
 	}
 	return fmt.Sprintf("waiting jobs don't fit the new code of pool %s: %s", pool, strings.Join(found, "; ")), nil
+}
+
+// checkOfChange returns what refuses the arguments that a tool reads, and that its successor would ignore or refuse. It
+// returns nil if there are no such arguments.
+func checkOfChange(was driver.Tool, after []driver.Tool) func(args []byte) error {
+	i := slices.IndexFunc(after, func(t driver.Tool) bool { return t.Name == was.Name })
+	if i < 0 {
+		return func([]byte) error { return errdefs.New(errdefs.ToolNotFound, "the tool is gone") }
+	}
+	now, earlier := jobargs.ParametersOf(after[i].InputSchema), jobargs.ParametersOf(was.InputSchema)
+	var change *tooltypes.Change
+	if now.Binds() {
+		change = tooltypes.ChangeOf(sourceOf(was), sourceOf(after[i]))
+	}
+	if change == nil && now.TakesAllOf(earlier) {
+		return nil
+	}
+	return func(args []byte) error {
+		if earlier.Check(args) != nil {
+			return nil //nolint:nilerr // The change isn't what makes it fail.
+		}
+		if err := now.Check(args); err != nil || change == nil {
+			return err
+		}
+		return change.Check(args)
+	}
+}
+
+func sourceOf(t driver.Tool) tooltypes.Source {
+	return tooltypes.Source{Types: t.Types, InputSchema: t.InputSchema}
 }
 
 // misfitsOf returns one more than is named, at most.
