@@ -129,6 +129,12 @@ def test_arguments_beyond_a_tokens_limit_have_not_run(host, token):
     assert not refusal.value.may_have_run
 
 
+def test_arguments_beyond_any_hosts_limit_have_not_run(client):
+    with pytest.raises(errors.PayloadTooLargeError) as refusal:
+        client.call("echo", value=bytes(260 << 20))
+    assert not refusal.value.may_have_run
+
+
 def test_sessions_and_ids(client, log):
     with client.session() as one, client.session() as other, client.session():
         assert [c.call("visits") for c in (one, one, other)] == [1, 2, 1]

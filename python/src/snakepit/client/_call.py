@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
+from snakepit.client import _failures
 from snakepit.client._arguments import Arguments
 from snakepit.client._attempts import Attempts
 from snakepit.client._exchange import Exchange
@@ -163,6 +164,7 @@ class Call:
         has_input = chunks is not None
         invocation = self._attempts.invocation(exchange.connection, has_input=has_input)
         payload = self._attempts.payload(self._arguments.payload)
+        _failures.check_size(payload)
         self._is_sent = True
         if self._gather and not has_input and self._on_progress is None:
             return await exchange.call(invocation, payload)

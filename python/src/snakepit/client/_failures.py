@@ -13,6 +13,7 @@ from snakepit import errors
 from snakepit._calls import origins, wire
 
 # gRPC's words for a request that got no connection. With any other words it may have been sent.
+_MAX_PAYLOAD: Final = 256 << 20  # the highest value of the knob max_payload
 _NOT_SENT: Final = re.compile(r"\w+ to connect to all addresses|DNS resolution|errors resolving")
 _REFUSALS: Final = {
     "UNAUTHENTICATED": "unauthenticated",
@@ -67,6 +68,13 @@ def _of_code(code: str, details: str, address: str, *, runs: bool) -> errors.Err
     if "request body too large" in details:  # the words of Go's HTTP server
         return _above_tokens_limit(runs=runs)
     return broken(address, details, sent=runs and not _NOT_SENT.match(details))
+
+
+def check_size(payload: bytes) -> None:
+    """Refuses arguments that no host takes. gRPC's own refusal doesn't say that nothing has run."""
+    if len(payload) > _MAX_PAYLOAD:
+        text = f"the arguments have {len(payload)} bytes, and a host takes at most {_MAX_PAYLOAD}"
+        raise errors.PayloadTooLargeError(text, hint="send them in chunks, to an Input parameter")
 
 
 def broken(address: str, details: str, *, sent: bool) -> errors.Error:
