@@ -60,6 +60,10 @@ func adjust(conn *pgx.ConnConfig) {
 	maps.DeleteFunc(conn.RuntimeParams, func(name, _ string) bool {
 		return strings.HasPrefix(name, "pool_") || strings.HasPrefix(name, "keepalives")
 	})
+	// pgx refuses each query in a mode whose cache the URL has turned off.
+	if conn.StatementCacheCapacity == 0 || conn.DefaultQueryExecMode != pgx.QueryExecModeCacheStatement {
+		*conn = unprepared(*conn)
+	}
 	// After a failover, the name may lead to a replica for a while.
 	if conn.ValidateConnect == nil {
 		conn.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite

@@ -17,6 +17,9 @@ func unprepared(conn pgx.ConnConfig) pgx.ConnConfig {
 	if conn.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement {
 		conn.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 	}
+	if conn.DefaultQueryExecMode == pgx.QueryExecModeCacheDescribe && conn.DescriptionCacheCapacity == 0 {
+		conn.DefaultQueryExecMode = pgx.QueryExecModeExec
+	}
 	return conn
 }
 

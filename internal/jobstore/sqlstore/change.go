@@ -46,6 +46,7 @@ type change struct {
 	known map[int64]job // the jobs that were read or changed; one that doesn't exist is deleted
 	seqOf map[string]int64
 	usage map[string]usage // by owner, with the steps so far
+	woken wakes            // of the rows that are written; the commit writes those that takeReady hasn't served
 
 	unwritten unwritten
 	effects   effects
@@ -63,7 +64,7 @@ type unwritten struct {
 	moves    []move
 	owners   map[string]bool
 	lines    map[string]bool
-	turns    map[turn]int64
+	turns    wakes
 }
 
 // effects is what this node does once the transaction is committed.
@@ -87,7 +88,7 @@ type failure struct {
 func newUnwritten() unwritten {
 	return unwritten{
 		jobs: map[int64]bool{}, calls: map[int64][]byte{}, outcomes: map[int64][]byte{},
-		owners: map[string]bool{}, lines: map[string]bool{}, turns: map[turn]int64{},
+		owners: map[string]bool{}, lines: map[string]bool{}, turns: wakes{},
 	}
 }
 
@@ -95,7 +96,7 @@ func newUnwritten() unwritten {
 func (s *store) newChange(ctx context.Context, tx transaction, steps []*step) (*change, error) {
 	c := &change{
 		statements: s.db.in(tx), store: s, tx: tx, now: s.clock.now(),
-		known: map[int64]job{}, seqOf: map[string]int64{}, usage: map[string]usage{}, unwritten: newUnwritten(),
+		known: map[int64]job{}, seqOf: map[string]int64{}, usage: map[string]usage{}, woken: wakes{}, unwritten: newUnwritten(),
 	}
 	if err := c.readHead(ctx, uploadTime(steps)); err != nil {
 		return c, err

@@ -118,6 +118,7 @@ func (c *change) retry(j job) error {
 	if err := c.checkQuota(j.owner, usage{jobs: 1}, 1); err != nil {
 		return err
 	}
+	j = c.inLineOfSchedule(j)
 	j.Attempt, j.OutcomeSize = 0, 0
 	c.unwritten.outcomes[j.seq] = []byte{resultMark} // It frees the room of the last outcome, and nobody reads it.
 	if j.Needs.Total == 0 {
@@ -127,6 +128,19 @@ func (c *change) retry(j job) error {
 	j.state, j.at = stateWaiting, c.now
 	c.settle(j)
 	return nil
+}
+
+// inLineOfSchedule gives a run and its repeating job their common line, which an earlier version hasn't stored.
+func (c *change) inLineOfSchedule(run job) job {
+	if run.RunOf == "" || run.Session != "" {
+		return run
+	}
+	run.line = lineOfID(run.RunOf)
+	if schedule := c.withID(run.RunOf); schedule.repeats() && schedule.line == "" {
+		schedule.line = run.line
+		c.put(schedule)
+	}
+	return run
 }
 
 // RetryAll implements jobstore.Jobs. It ends at a full quota, and leaves out a job that can't be retried.
@@ -169,10 +183,11 @@ func (c *change) setPaused(ctx context.Context, why string) error {
 
 // changeExisting changes the job with an id, and returns it as it is then.
 func (s *store) changeExisting(ctx context.Context, id string, apply func(*change, job) error) (jobwire.Job, error) {
-	if _, err := s.find(ctx, id); err != nil {
+	found, err := s.find(ctx, id)
+	if err != nil {
 		return jobwire.Job{}, err
 	}
-	return s.changeJob(ctx, &step{ids: []string{id}}, func(_ context.Context, c *change) (job, error) {
+	return s.changeJob(ctx, &step{ids: []string{id, cmp.Or(found.RunOf, id)}}, func(_ context.Context, c *change) (job, error) {
 		j := c.withID(id)
 		if !j.exists() {
 			return j, errNoJob(id)
@@ -203,6 +218,9 @@ func (s *store) changeEach(ctx context.Context, jobs []job, apply func(ctx conte
 	st := &step{}
 	for _, j := range jobs {
 		st.seqs = append(st.seqs, j.seq)
+		if j.RunOf != "" && j.line == "" { // for inLineOfSchedule
+			st.ids = append(st.ids, j.RunOf)
+		}
 	}
 	st.apply = func(ctx context.Context, c *change) error {
 		var current []job

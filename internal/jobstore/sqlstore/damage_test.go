@@ -103,11 +103,16 @@ func damagedRowDoesNotRun(r *rig) {
 	r.next("detail").succeed("")
 }
 
-// A node of an earlier version drops the checksums of each row that it writes.
+// dropChecksums writes a row as a node of an earlier version does.
+func (r *rig) dropChecksums(id string) {
+	r.t.Helper()
+	r.overwrite("job", "detail", id, regexp.MustCompile(`,"call_sum".*`).ReplaceAllString(r.detail(id), "}"))
+}
+
 func rowWithoutChecksumsRuns(r *rig) {
 	r.room.Store(0)
 	r.submit("old", plan{})
-	r.overwrite("job", "detail", "old", regexp.MustCompile(`,"call_sum".*`).ReplaceAllString(r.detail("old"), "}"))
+	r.dropChecksums("old")
 	r.room.Store(1)
 	r.next("old").succeed("fine")
 	r.wantResult("old", "fine")

@@ -27,7 +27,8 @@ func (s *store) isOnlyRecord(j job, now int64) bool {
 	return j.exists() && !j.isUnfinished() && j.state != stateUnreadable && j.at < now-s.cfg.TTL.Microseconds()
 }
 
-// expire deletes some of the jobs whose time is over. A run stays for as long as a failed job, and while its repeating job goes on.
+// expire deletes some of the jobs whose time is over. A run stays for as long as a failed job, and beyond that while
+// it's among the last runs of a repeating job that goes on.
 func (s *store) expire(ctx context.Context) error {
 	if time.Since(s.sweep.began) > min(sweepAnew, s.cfg.TTL) {
 		s.sweep = sweep{time.Now(), map[jobwire.State]place{}}
@@ -67,8 +68,8 @@ func (s *store) withoutKeptRuns(ctx context.Context, jobs []job, now int64) ([]j
 	slices.Sort(seqs)
 	err := s.db.reads().eachLaterIn(ctx, appendingTo(&parents), "SELECT "+jobColumns+" FROM snakepit.job WHERE seq IN (%s)", listOf(slices.Compact(seqs)))
 	return slices.DeleteFunc(jobs, func(j job) bool {
-		goesOn := slices.ContainsFunc(parents, func(p job) bool { return p.seq == j.parent && p.isUnfinished() })
-		return j.parent != 0 && (goesOn || j.at >= now-s.cfg.RecordTTL.Microseconds())
+		isAmongLast := slices.ContainsFunc(parents, func(p job) bool { return p.seq == j.parent && p.isUnfinished() && p.Runs-j.Number <= keptRuns })
+		return j.parent != 0 && (isAmongLast || j.at >= now-s.cfg.RecordTTL.Microseconds())
 	}), err
 }
 

@@ -51,10 +51,13 @@ func (c *change) writeAll(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, write := range []func(context.Context) error{c.raiseFormat, c.runLater, c.writeUsage, c.advanceLines, c.writeTurns} {
+	for _, write := range []func(context.Context) error{c.raiseFormat, c.runLater, c.writeUsage, c.advanceLines} {
 		if err := write(ctx); err != nil {
 			return err
 		}
+	}
+	for t, ready := range c.unwritten.turns {
+		c.woken.add(t, ready)
 	}
 	c.unwritten = newUnwritten()
 	return nil

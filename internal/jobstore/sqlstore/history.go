@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -49,7 +50,7 @@ func (c *change) withFailedAttempt(j job, a jobwire.Attempt) job {
 // history. Runs may take an owner to twice its quota; beyond that, one is only counted.
 func (c *change) keepRun(j job, o jobstore.Outcome) job {
 	run := j
-	run.seq, run.parent, run.RunOf, run.Runs = c.lastSeq+1, j.seq, j.id, 0
+	run.seq, run.parent, run.RunOf, run.Number, run.Runs = c.lastSeq+1, j.seq, j.id, j.Runs, 0
 	run.id = idOfRun(j.id, c.now)
 	run.Nonce, run.Sender, run.Plan.Every, run.Plan.Cron, run.Plan.Picked, run.Plan.Zone = rand.Text(), "", 0, "", "", ""
 	run.state, run.at, run.OutcomeSize = jobwire.Done, c.now, int64(len(o.Result))
@@ -83,6 +84,7 @@ func withSuffix(id string) string {
 }
 
 // trimRuns deletes the runs of a repeating job beyond its last ones. Those of the jobs that it has replaced count too.
+// A failed run stays until it expires, like any failed job.
 func (s *store) trimRuns(ctx context.Context, j job) error {
 	condition, args := prefixCondition(stemOfRuns(j.id))
 	length := utf8.RuneCountInString(idOfRun(j.id, j.at)) // Another job's id may begin with the stem.
@@ -90,7 +92,8 @@ func (s *store) trimRuns(ctx context.Context, j job) error {
 	if err != nil {
 		return err
 	}
-	_, err = s.removeEnded(ctx, old, func(run job) bool { return run.RunOf == j.id })
+	stays := func(run job) bool { return run.RunOf != j.id || run.state == jobwire.Failed || run.isUnfinished() }
+	_, err = s.removeEnded(ctx, slices.DeleteFunc(old, stays), func(run job) bool { return !stays(run) })
 	return err
 }
 

@@ -79,6 +79,7 @@ type detail struct {
 	Success jobwire.Attempt `json:"success,omitzero"`  // the attempt that has given its result; the table attempt has the others
 	Runs    int64           `json:"runs,omitempty"`    // how many runs a repeating job has kept
 	RunOf   string          `json:"run_of,omitempty"`  // the id of its parent
+	Number  int64           `json:"number,omitempty"`  // of a run: how many runs its parent had kept before
 
 	HistorySize int64 `json:"history_size,omitempty"` // at least that of its rows in the table attempt
 	CallSize    int64 `json:"call_size"`
@@ -198,7 +199,7 @@ func (j job) describe() jobwire.Job {
 	return d
 }
 
-// The lines. A job without a session gets a line when it replaces a running job, so that their runs don't overlap.
+// The lines. A job without a session gets the line of its id if it repeats or replaces a running job, so that no runs overlap.
 func lineOfSession(session string) string { return "session " + session }
 func lineOfID(id string) string           { return "id " + id }
 

@@ -92,7 +92,7 @@ func (c *change) checkNeeds(r record, mayBeMissing bool) error {
 		case !j.exists() && mayBeMissing:
 		case !j.exists() || j.owner != r.Owner || j.unreadable != nil:
 			e := errdefs.New(errdefs.CallNotFound, "the job needs %q, and its caller has no such job; it wasn't stored", names.Cut(id))
-			e.Hint = "submit the needed jobs first, and name them by the ids that their submissions return"
+			e.Hint = "submit the needed jobs first, and name them by the ids that their submissions return; a tool with a session can name only that session's ids"
 			return e
 		case j.Needers >= jobwire.MaxNeeds: // Its end changes them all in one transaction.
 			return refusePlan("%d jobs need %q already, which is the most; let one job need it, and submit the others", j.Needers, names.Cut(id))

@@ -84,6 +84,34 @@ func TestJobsRunBehindPgBouncer(t *testing.T) {
 	wantAllRun(t, one, other)
 }
 
+func TestJobsRunWithoutTheCachesOfPgx(t *testing.T) {
+	slow.System(t)
+	t.Parallel()
+	server, _ := prepare(t)
+	r := newRig(t, server)
+	for _, settings := range []string{"statement_cache_capacity=0", "description_cache_capacity=0", "statement_cache_capacity=0&description_cache_capacity=0"} {
+		r.reopen(func(cfg *jobstore.Config) { cfg.URL = server.URL() + "&" + settings })
+		r.wantNoRun()
+	}
+}
+
+func TestJobsThatStartAtOnceLeaveNoDeadTurns(t *testing.T) {
+	slow.System(t)
+	t.Parallel()
+	server, db := prepare(t)
+	r := newRig(t, server)
+	for i := range 5 {
+		id := fmt.Sprint("job", i)
+		r.submit(id, plan{})
+		r.next(id).succeed("")
+		r.await(id, jobwire.Done)
+	}
+	var size int
+	if err := db.QueryRowContext(t.Context(), "SELECT pg_relation_size('snakepit_jobs.turn')").Scan(&size); err != nil || size != 0 {
+		t.Errorf("the table of turns has %d bytes, %v", size, err)
+	}
+}
+
 func TestRoleNamedSnakepitKeepsItsOwnTables(t *testing.T) {
 	slow.System(t)
 	t.Parallel()

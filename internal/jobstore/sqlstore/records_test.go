@@ -88,6 +88,61 @@ func failedRunIsRetriedBesideItsSchedule(r *rig) {
 	r.wantNoRun()
 }
 
+// runAnew replaces a schedule by one that is due at once, and returns that run.
+func (r *rig) runAnew(id string, n int64) heldRun {
+	r.t.Helper()
+	r.submit(id, jobwire.Submission{Every: hour + n, Replace: true})
+	return r.next(id)
+}
+
+func (r *rig) awaitRuns(state jobwire.State, want int) {
+	r.t.Helper()
+	r.until(fmt.Sprint(want, " runs are ", state), func() bool {
+		total, err := r.Total(r.t.Context(), jobstore.Filter{State: state, Prefix: "poll@"}, 1000)
+		return err == nil && total.Jobs == want
+	})
+}
+
+func retriedRunsDoNotOverlap(r *rig) {
+	const runs = 3
+	r.room.Store(10)
+	for n := range runs {
+		r.runAnew("poll", int64(n)).fail()
+		r.awaitRuns(jobwire.Failed, n+1)
+	}
+	own := r.runAnew("poll", runs)
+	for _, id := range append(r.listed(jobstore.Filter{State: jobwire.Failed}), "poll") { // as an earlier version has stored them
+		r.dropChecksums(id)
+		r.overwrite("job", "line", id, "")
+	}
+	if n, err := r.RetryAll(r.t.Context(), jobstore.Filter{State: jobwire.Failed}); n != runs || err != nil {
+		r.t.Fatalf("%d runs are retried, %v", n, err)
+	}
+	for range runs {
+		r.wantNoRun()
+		own.succeed("")
+		own = r.next("")
+	}
+	r.submit("poll", jobwire.Submission{Every: hour, Replace: true})
+	r.wantNoRun()
+	own.succeed("")
+	r.next("poll").succeed("")
+}
+
+func failedRunsOutlastLaterRuns(r *rig) {
+	const failures, later = 3, 110
+	for n := range failures + later {
+		if run := r.runAnew("poll", int64(n)); n < failures {
+			run.fail()
+		} else {
+			run.succeed("")
+		}
+		r.await("poll", jobwire.Queued)
+	}
+	r.until("only the last runs are left", func() bool { return len(r.listed(jobstore.Filter{State: jobwire.Done})) <= 100 })
+	r.awaitRuns(jobwire.Failed, failures)
+}
+
 func failedJobOutlastsItsID(r *rig) {
 	r.reopen(func(cfg *jobstore.Config) { cfg.TTL = time.Millisecond })
 	r.submit("a", jobwire.Submission{})

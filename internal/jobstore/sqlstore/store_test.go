@@ -56,6 +56,8 @@ func rules() map[string]func(*rig) {
 		"a record has each attempt":               recordHasEachAttempt,
 		"a total agrees with the list":            totalAgreesWithTheList,
 		"a failed run is retried by itself":       failedRunIsRetriedBesideItsSchedule,
+		"retried runs don't overlap":              retriedRunsDoNotOverlap,
+		"failed runs outlast later runs":          failedRunsOutlastLaterRuns,
 		"a failed job outlasts its id":            failedJobOutlastsItsID,
 		"old records give way to new jobs":        oldRecordsGiveWayToNewJobs,
 		"filters find and change jobs":            filtersFindAndChangeJobs,

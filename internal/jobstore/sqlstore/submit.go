@@ -180,7 +180,7 @@ func (c *change) add(ctx context.Context, r record) (job, error) {
 	}
 	switch {
 	case former.state == jobwire.Running:
-		if former.line == "" && j.line == "" {
+		if former.line == "" && j.Session == "" {
 			former.line, j.line = lineOfID(r.ID), lineOfID(r.ID)
 		}
 		former.id, former.FormerID = "", r.ID
@@ -208,6 +208,8 @@ func (r record) job(seq, now int64) job {
 	j.ready = j.at
 	if j.Session != "" {
 		j.line = lineOfSession(j.Session)
+	} else if j.repeats() {
+		j.line = lineOfID(j.id)
 	}
 	return j
 }

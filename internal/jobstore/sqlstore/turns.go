@@ -12,13 +12,17 @@ import (
 // first job is ready, and no earlier than it was last served. So parties take turns, however many jobs each has.
 type turn struct{ pool, party string }
 
-// wake has a party looked at when one of its jobs is ready. A job that has been due for long doesn't put its party first.
-func (c *change) wake(t turn, ready int64) {
-	ready = max(ready, c.now)
-	if former, isSet := c.unwritten.turns[t]; !isSet || ready < former {
-		c.unwritten.turns[t] = ready
+// wakes has the times at which some parties should be looked at, at the latest.
+type wakes map[turn]int64
+
+func (w wakes) add(t turn, ready int64) {
+	if former, isSet := w[t]; !isSet || ready < former {
+		w[t] = ready
 	}
 }
+
+// wake has a party looked at when one of its jobs is ready. A job that has been due for long doesn't put its party first.
+func (c *change) wake(t turn, ready int64) { c.unwritten.turns.add(t, max(ready, c.now)) }
 
 // leaveQueue has the party of a job for later looked at now, so that a party without jobs leaves no row.
 func (c *change) leaveQueue(j job) {
@@ -27,9 +31,11 @@ func (c *change) leaveQueue(j job) {
 	}
 }
 
+// writeTurns runs last, so a party whose jobs are taken at once gets no row. PostgreSQL keeps a deleted row for as long as an
+// older snapshot is open, and each insert of its key reads them all.
 func (c *change) writeTurns(ctx context.Context) error {
 	var rows [][]any
-	for t, ready := range c.unwritten.turns {
+	for t, ready := range c.woken {
 		rows = append(rows, []any{t.pool, t.party, ready})
 	}
 	return c.execRows(ctx, "INSERT INTO snakepit.turn AS t VALUES %s ON CONFLICT (pool, party) DO UPDATE SET ready = excluded.ready WHERE excluded.ready < t.ready", rows)
@@ -88,12 +94,8 @@ func (c *change) takeTurns(ctx context.Context, pool string, room int) (taken []
 	if room <= 0 {
 		return nil, nil
 	}
-	var parties []string
-	scan := func(rows Row) error {
-		parties = append(parties, "")
-		return rows.Scan(&parties[len(parties)-1])
-	}
-	if err := c.each(ctx, scan, "SELECT party FROM snakepit.turn WHERE pool = ? AND ready <= ? ORDER BY ready LIMIT ?", pool, c.now, room+spareParties); err != nil {
+	parties, err := c.dueParties(ctx, pool, room+spareParties)
+	if err != nil {
 		return nil, err
 	}
 	for i, party := range parties {
@@ -108,6 +110,23 @@ func (c *change) takeTurns(ctx context.Context, pool string, room int) (taken []
 		taken = append(taken, jobs...)
 	}
 	return taken, nil
+}
+
+// dueParties returns the first of the parties whose turn has come. Those that this transaction has woken come last.
+func (c *change) dueParties(ctx context.Context, pool string, most int) (parties []string, err error) {
+	scan := func(rows Row) error {
+		parties = append(parties, "")
+		return rows.Scan(&parties[len(parties)-1])
+	}
+	if err := c.each(ctx, scan, "SELECT party FROM snakepit.turn WHERE pool = ? AND ready <= ? ORDER BY ready LIMIT ?", pool, c.now, most); err != nil {
+		return nil, err
+	}
+	for t, ready := range c.woken {
+		if t.pool == pool && ready <= c.now && len(parties) < most && !slices.Contains(parties, t.party) {
+			parties = append(parties, t.party)
+		}
+	}
+	return parties, nil
 }
 
 // takeTurn returns at most n of a party's ready jobs, and puts the party behind the others.
@@ -135,13 +154,15 @@ func (c *change) takeTurn(ctx context.Context, t turn, n int) ([]job, error) {
 		return nil, c.setAside(ctx, t)
 	}
 	if n >= len(jobs) {
+		delete(c.woken, t)
 		return jobs, c.exec(ctx, "DELETE FROM snakepit.turn WHERE pool = ? AND party = ?", t.pool, t.party)
 	}
 	return jobs[:n], c.putOff(ctx, t, max(jobs[n].ready, c.now+1))
 }
 
 func (c *change) putOff(ctx context.Context, t turn, ready int64) error {
-	return c.exec(ctx, "UPDATE snakepit.turn SET ready = ? WHERE pool = ? AND party = ?", ready, t.pool, t.party)
+	delete(c.woken, t)
+	return c.exec(ctx, "INSERT INTO snakepit.turn VALUES (?, ?, ?) ON CONFLICT (pool, party) DO UPDATE SET ready = excluded.ready", t.pool, t.party, ready)
 }
 
 // take gives a job a new run on this node, which starts after the commit.

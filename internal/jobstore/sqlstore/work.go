@@ -22,7 +22,7 @@ func (s *store) work(ctx context.Context, j job) {
 	if o.Verdict != jobstore.Undecided {
 		s.storeOutcome(ctx, j, o)
 	}
-	if j.Runs >= keptRuns {
+	if j.repeats() {
 		_ = s.trimRuns(ctx, j) // The next run tries again.
 	}
 }

@@ -1,6 +1,7 @@
 package sqlstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -175,7 +176,7 @@ func uploadTime(steps []*step) (upload time.Duration) {
 func transferTime(bytes int64) time.Duration { return time.Duration(bytes>>20) * time.Second }
 
 func (c *change) commit(ctx context.Context) error {
-	if err := c.countInSQLite(ctx); err != nil {
+	if err := cmp.Or(c.writeTurns(ctx), c.countInSQLite(ctx)); err != nil {
 		c.store.letGo(c.effects.taken)
 		return c.store.db.explain(err)
 	}
