@@ -20,6 +20,9 @@ const (
 	GatherKey = "snakepit-gather"
 	// JobKey in the metadata of a stored job's attempt has the job's id, for the tool's log lines and spans.
 	JobKey = "snakepit-job"
+	// CallKey in the metadata of a stored job's attempt has the id of the call that was turned into the job. The tool gets
+	// that id in the place of the attempt's.
+	CallKey = "snakepit-call"
 	// GathersStreams is the capability of a worker that knows GatherKey.
 	GathersStreams = "gathers_streams"
 )

@@ -4,7 +4,8 @@ import asyncio
 import datetime as dt
 import io
 import itertools
-from types import MappingProxyType
+from collections.abc import Iterator
+from types import MappingProxyType, ModuleType
 from typing import Annotated, Any
 from zoneinfo import ZoneInfo
 
@@ -297,3 +298,56 @@ def test_a_job_may_use_any_name_of_a_parameter_and_further_ones_for_kwargs():
             assert harness.run_job(plan(harness, "tag", arguments)) is None
         with pytest.raises(errors.InvalidArgumentsError, match='lacks the argument "userId"'):
             plan(harness, "tag", {"other": 2})
+
+
+def module_of(*tools):
+    module = ModuleType(__name__)
+    vars(module).update({t.__name__: t for t in tools})
+    return module
+
+
+def test_needs_reads_an_id_within_the_tools_session():
+    @tool
+    def part(n: int) -> int:
+        return n
+
+    @tool
+    def total(ctx: Context) -> int:
+        return sum(job.result for job in ctx.needed())
+
+    @tool
+    def split(ctx: Context, n: int) -> str:
+        ctx.submit("part", {"n": n}, id="part")
+        return ctx.submit("total", needs=["part"])
+
+    with Harness(module_of(part, total, split)) as tools:
+        tools.call("split", n=9)
+        tools.session = "ann"
+        job = tools.call("split", n=2)
+        tools.run_job("ann/part")
+        assert tools.run_job(job) == 2
+
+
+@pytest.mark.parametrize("name", ["chunks", "whole"])
+def test_a_jobs_result_is_refused_in_the_worker_at_its_limit(name):
+    made = []
+
+    @tool
+    def chunks() -> Iterator[bytes]:
+        for n in range(100):
+            made.append(n)
+            yield bytes(1 << 20)
+
+    @tool
+    def whole() -> bytes:
+        return bytes(17 << 20)
+
+    @tool
+    def plan(ctx: Context) -> str:
+        return ctx.submit(name)
+
+    with Harness(module_of(chunks, whole, plan)) as tools:
+        with pytest.raises(errors.PayloadTooLargeError, match="too large to keep"):
+            tools.run_job(tools.call("plan"))
+        assert len(made) <= 17
+        assert len(tools.call("whole")) == 17 << 20

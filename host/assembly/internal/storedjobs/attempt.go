@@ -104,17 +104,21 @@ func (l *Layer) start(ctx context.Context, run jobstore.Run, call storedCall) jo
 	if err := l.checkSession(ctx, &r, call); err != nil {
 		return jobstore.Outcome{Verdict: jobstore.Revoked, Err: err}
 	}
-	r.Metadata = withJobID(r.Metadata, strings.TrimPrefix(run.Job.ID, l.callerOfWorker(worker{}, call.Identity).prefix))
+	r.Metadata = withEntry(r.Metadata, driver.JobKey, strings.TrimPrefix(run.Job.ID, l.callerOfWorker(worker{}, call.Identity).prefix))
+	delete(r.Metadata, driver.CallKey) // It's the host's own.
+	if run.Job.IsDeferred {
+		r.Metadata = withEntry(r.Metadata, driver.CallKey, run.Job.ID)
+	}
 	return l.call(ctx, r, cmp.Or(run.Timeout, l.cfg.Timeout), run)
 }
 
-// withJobID tells a tool its job's id, unless the job's own metadata leaves no room.
-func withJobID(own map[string]string, id string) map[string]string {
+// withEntry tells a tool something about its job, unless the job's own metadata leaves no room.
+func withEntry(own map[string]string, key, value string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, own)
-	all[driver.JobKey] = id
+	all[key] = value
 	if names.CheckMetadata(all) != nil {
-		delete(all, driver.JobKey)
+		delete(all, key)
 	}
 	return all
 }

@@ -83,6 +83,20 @@ func (c caller) id(id string) string {
 	return c.prefix + id
 }
 
+// neededID is id for a job that another needs. A tool may also give the id that its submission has returned, which begins
+// with its session. The SDK takes that part off only for a request's own id.
+func (c caller) neededID(id string) string {
+	if c.worker == nil || c.worker.session == "" {
+		return c.id(id)
+	}
+	for _, session := range []string{c.worker.session, c.known(c.worker.session)} {
+		if short, isLong := strings.CutPrefix(id, session+"/"); isLong && short != "" {
+			return c.id(short)
+		}
+	}
+	return c.id(id)
+}
+
 // session returns the host's name for a session. A tool may name its own session as the host does.
 func (c caller) session(id string) string {
 	if id == "" || (c.worker != nil && id == c.worker.session) {

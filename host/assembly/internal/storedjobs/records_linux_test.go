@@ -1,7 +1,9 @@
 package storedjobs_test
 
 import (
+	"io"
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -38,6 +40,41 @@ func TestToolSplitsItsWorkAndReadsTheParts(t *testing.T) {
 	other := r.dialAs(access.Token{Name: "other", Role: access.Call})
 	_, err = snakepit.Submit(t.Context(), other, "gather", nil, snakepit.Plan{Needs: snakepit.AllDone("shop/ann/sum")})
 	r.wantError(err, errdefs.CallNotFound, "no such job")
+}
+
+func TestToolNamesANeededJobAsItNamesAnyJob(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "http_listen=127.0.0.1:0", "pool_size=1").start()
+	for _, c := range []snakepit.Caller{r, r.dialAs(access.Token{Name: "shop", Role: access.Call})} {
+		r.submit(c, "square", args{"n": 9}, snakepit.Plan{}, snakepit.CallID("part"))
+		var id string
+		r.must(c.Call(t.Context(), "split_by_name", nil, &id, snakepit.Session("ann")))
+		sum, err := snakepit.FindJob(t.Context(), c, id)
+		r.must(err)
+		r.wantText(sum, "ann/sum: 4")
+	}
+}
+
+func TestJobOfARequestHasThatRequestsCallID(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "http_listen=127.0.0.1:0", "pool_size=1").start()
+	secret, err := access.Create(filepath.Join(r.cfg.DataDir, access.Folder), access.Token{Name: "shop", Role: access.Call})
+	r.must(err)
+	post := func(key, preference string) string {
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, r.URL()+"/v1/tools/call_id", strings.NewReader("{}"))
+		r.must(err)
+		req.Header = http.Header{"Authorization": {"Bearer " + secret}, "Content-Type": {"application/json"}, "Idempotency-Key": {key}, "Prefer": {preference}}
+		answer, err := http.DefaultClient.Do(req)
+		r.must(err)
+		defer answer.Body.Close()
+		body, err := io.ReadAll(answer.Body)
+		r.must(err)
+		return string(body)
+	}
+	plain, stored := post("order-16", ""), post("order-17", "respond-async, wait=30")
+	if !strings.Contains(plain, "order-16") || stored != strings.Replace(plain, "16", "17", 1) || r.ids(r) != "shop/order-17" {
+		t.Errorf("a call gets %s, and the job %s gets %s", plain, r.ids(r), stored)
+	}
 }
 
 func TestFailureIsLoggedAndItsRecordKeepsToTheReadersRights(t *testing.T) {

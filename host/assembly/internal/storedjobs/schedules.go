@@ -20,7 +20,9 @@ const (
 	schedulePrefix = "schedule:"
 	// A node looks at its own tools every toolsLook. It looks at the store when they have changed, and else every storeLook.
 	toolsLook, storeLook = time.Second, 10 * time.Second
-	noArguments          = "\x80" // an empty map
+	// removalLag is how long other nodes may go on declaring a schedule after a deploy has removed its pool from this node.
+	removalLag  = time.Minute
+	noArguments = "\x80" // an empty map
 )
 
 // declaration is the schedule that a tool declares.
@@ -90,12 +92,25 @@ func (l *Layer) refuseDeclared(id string) error {
 	return e
 }
 
+// refuseScheduleID keeps the ids that scheduleID can give for the schedules that tools declare, now or later.
+func refuseScheduleID(id string) error {
+	if rest, has := strings.CutPrefix(id, schedulePrefix); !has || !strings.Contains(rest, ":") || strings.Contains(rest, "/") {
+		return nil
+	}
+	e := errdefs.New(errdefs.InvalidArguments, "ids of the form %sPOOL:TOOL belong to the schedules that tools declare; this job wasn't stored", schedulePrefix)
+	e.Hint = "choose another id"
+	return e
+}
+
 // KeepSchedules makes the store's schedules those that the tools declare, until ctx ends.
 func (l *Layer) KeepSchedules(ctx context.Context) {
-	k := keeper{Layer: l, stored: map[string]declaration{}}
+	k := keeper{Layer: l, stored: map[string]declaration{}, hadPool: map[string]time.Time{}}
 	var seen map[string]declaration
 	var looked time.Time
 	for !l.cfg.SkipsSchedules && sleep.For(ctx, toolsLook) {
+		for _, pool := range l.cfg.Engine.Pools() {
+			k.hadPool[pool] = time.Now()
+		}
 		own := declarationsOf(l.lookups.OwnTools())
 		if l.cfg.MayStart() && (!maps.Equal(own, seen) || time.Since(looked) > storeLook) {
 			k.warn(k.keep(ctx, own))
@@ -109,7 +124,8 @@ func (l *Layer) KeepSchedules(ctx context.Context) {
 type keeper struct {
 	*Layer
 
-	stored map[string]declaration // by this process
+	stored  map[string]declaration // by this process
+	hadPool map[string]time.Time   // when this node last had each pool
 }
 
 func (k keeper) keep(ctx context.Context, own map[string]declaration) (warnings []string) {
@@ -127,13 +143,22 @@ func (k keeper) keep(ctx context.Context, own map[string]declaration) (warnings 
 			warnings = append(warnings, own[id].notInForce(errdefs.Of(err), present[id]))
 		}
 	}
-	started := k.lookups.Shares()
 	for id, job := range present {
-		if _, hasStarted := started[job.Pool]; hasStarted && len(k.declarationsFor(id)) == 0 {
+		if k.knowsCodeOf(job.Pool) && len(k.declarationsFor(id)) == 0 {
 			_, _ = (*k.store.Load()).Cancel(ctx, id) // The next look tries again.
 		}
 	}
 	return warnings
+}
+
+// knowsCodeOf reports whether this node can tell that nothing declares a pool's schedule: it has started the pool, or the
+// pool was removed. A pool that a node hasn't had lately may be that of another node, which is down.
+func (k keeper) knowsCodeOf(pool string) bool {
+	if slices.Contains(k.cfg.Engine.Pools(), pool) {
+		_, hasStarted := k.lookups.Shares()[pool]
+		return hasStarted
+	}
+	return !k.cfg.IsNode || time.Since(k.hadPool[pool]) < removalLag
 }
 
 // notInForce is the warning for a schedule that wasn't stored. earlier is the zero Job if the store has none.
@@ -160,7 +185,8 @@ func (k keeper) present(ctx context.Context) (map[string]jobwire.Job, error) {
 	for page := (jobwire.Page{}); store != nil && err == nil; {
 		page, err = store.List(ctx, jobstore.Filter{Prefix: schedulePrefix}, page.Next, maxPage)
 		for _, job := range page.Jobs {
-			if job.ID == scheduleID(job.Pool, job.Tool) && job.Ended == 0 && !job.IsStopping {
+			repeats := job.Every != 0 || job.Cron != ""
+			if job.ID == scheduleID(job.Pool, job.Tool) && repeats && job.Ended == 0 && !job.IsStopping {
 				all[job.ID] = job
 			}
 		}

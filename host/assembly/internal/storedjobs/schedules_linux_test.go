@@ -63,6 +63,53 @@ func TestDeclaredScheduleFollowsTheCode(t *testing.T) {
 	}
 }
 
+func TestScheduleGoesWithItsPool(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "pool_size=1")
+	r.declare(`cron="@daily"`, "")
+	adapter := r.cfg.Adapter
+	r.cfg.Adapter, r.cfg.File = "", filepath.Join(r.notes, "snakepit.yaml")
+	configure := func(pool string) {
+		r.must(os.WriteFile(r.cfg.File, []byte("pools: {"+pool+": {adapter: "+adapter+"}}"), 0o600))
+	}
+	configure("default")
+	r.start().awaitSchedule("it's stored", func(j *snakepit.Job) bool { return j.State == snakepit.JobQueued })
+	r.must(r.Close())
+	configure("other")
+	r.start().awaitSchedule("it has gone", func(j *snakepit.Job) bool { return j.State == snakepit.JobCancelled })
+}
+
+func TestCallerCannotTakeTheIDOfASchedule(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "pool_size=1").start()
+	_, err := snakepit.Submit(t.Context(), r, "who", nil, snakepit.Plan{}, snakepit.CallID("schedule:default:who"))
+	r.wantError(err, errdefs.InvalidArguments, "choose another id")
+	r.wantText(r.submit(r, "who", nil, snakepit.Plan{}, snakepit.CallID("schedule:daily")), "")
+}
+
+func TestReloadNamesTheJobWhoseFieldTheNewCodeWouldIgnore(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "pool_size=1")
+	r.cfg.Adapter = filepath.Join(r.notes, "shop.py")
+	write := func(field string) {
+		code := "from pydantic import *\nfrom snakepit import tool\nclass Order(BaseModel):\n    " + field + "\n@tool\ndef total(orders: list[Order]) -> None: ...\n"
+		r.must(os.WriteFile(r.cfg.Adapter, []byte(code), 0o600))
+	}
+	write("coupon: int = 0")
+	r.submit(r.start(), "total", args{"orders": []args{{}, {"coupon": 1}}}, snakepit.Plan{After: time.Hour}, snakepit.CallID("old"))
+	for _, c := range []struct{ field, want string }{
+		{"discount: int = Field(0, validation_alias=AliasChoices('discount', 'coupon'))", ""},
+		{"discount: int = 0", `"old" of total (the tool doesn't read orders[1].coupon)`},
+	} {
+		write(c.field)
+		var warned string
+		r.must(r.Reload(t.Context(), "", func(p poolstatus.ReloadProgress) { warned += p.Warning }))
+		if !strings.Contains(warned, c.want) || (warned == "") != (c.want == "") {
+			t.Errorf("with %s the reload says %q", c.field, warned)
+		}
+	}
+}
+
 func TestHostWithoutAStoreSaysThatItCannotRunASchedule(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "pool_size=1")

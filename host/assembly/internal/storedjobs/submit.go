@@ -24,7 +24,7 @@ func (l *Layer) submit(ctx context.Context, r request) (any, error) {
 	if r.Job == nil {
 		return nil, errdefs.New(errdefs.InvalidArguments, "the request has no job")
 	}
-	if err := l.refuseDeclared(r.id(r.ID)); err != nil && !r.isDeclaration {
+	if err := cmp.Or(l.refuseDeclared(r.id(r.ID)), refuseScheduleID(r.id(r.ID))); err != nil && !r.isDeclaration {
 		return nil, err
 	}
 	job, err := l.check(ctx, r)
@@ -145,7 +145,7 @@ func (l *Layer) admit(r request) (storedCall, error) {
 	call.Call.Metadata = withTrace(r.Job.Metadata, r.carrier.Metadata)
 	call.Call.Needs = nil
 	for _, id := range r.Job.Needs {
-		call.Call.Needs = append(call.Call.Needs, r.prefix+id)
+		call.Call.Needs = append(call.Call.Needs, r.neededID(id))
 	}
 	if r.worker != nil { // With a pool's name, no host tool is found, so the knob host_tools holds.
 		call.Call.Pool = cmp.Or(call.Call.Pool, r.worker.pool)

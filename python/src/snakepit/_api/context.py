@@ -171,7 +171,7 @@ class Context:
         self.tool = tool
         """The tool's name."""
         self.call_id = call_id
-        """The call's id, as in the host's logs; may be empty."""
+        """The call's id; may be empty. It's a request's key also with `Prefer: respond-async`."""
         self.session = Session(port, session, home=home, epoch=epoch) if session else None
         """The caller's session; None when the call belongs to none."""
         self.deadline = deadline
@@ -186,6 +186,7 @@ class Context:
         if metadata and not hostmetadata.KEYS.isdisjoint(metadata):
             if call_id.startswith(hostmetadata.ATTEMPT):
                 self.job_id = metadata.get(hostmetadata.JOB, "")
+                self.call_id = metadata.get(hostmetadata.CALL, call_id)
             metadata = {k: v for k, v in metadata.items() if k not in hostmetadata.KEYS}
         self.metadata: Mapping[str, str] = metadata if metadata is not None else {}
         """Strings from the caller, such as a trace context."""
@@ -304,7 +305,8 @@ class Context:
 
         The job has this call's session and pool, unless the options name others. It stays if this
         tool fails afterwards. An id counts within this call's session: callers know ``nudge`` of
-        the session ``ann`` as ``ann/nudge``, and that session's tools can use either form.
+        the session ``ann`` as ``ann/nudge``, and that session's tools can use either form, also in
+        ``needs``.
 
         Args:
             tool: the job's tool.

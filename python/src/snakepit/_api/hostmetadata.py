@@ -11,5 +11,7 @@ PATIENT: Final = "snakepit-patient"
 """The call may wait for a worker until its deadline."""
 JOB: Final = spans.JOB_KEY
 """The id of the stored job. It counts only in a call whose id begins with ATTEMPT."""
+CALL: Final = "snakepit-call"
+"""The id of the call that was turned into the job. It counts only where JOB does."""
 ATTEMPT: Final = "(job)/"
-KEYS: Final = frozenset((GATHER, PATIENT, JOB))
+KEYS: Final = frozenset((GATHER, PATIENT, JOB, CALL))

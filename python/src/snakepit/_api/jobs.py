@@ -17,6 +17,7 @@ from snakepit._values import arguments as _arguments
 
 TOOL: Final = "snakepit.jobs"
 MAX_ARGUMENTS: Final = 16 << 20
+MAX_RESULT: Final = 16 << 20
 EPOCH: Final = dt.datetime(1970, 1, 1, tzinfo=dt.UTC)
 MICROSECOND: Final = dt.timedelta(microseconds=1)
 PRIORITIES: Final = {"low": -1, "normal": 0, "high": 1}

@@ -79,6 +79,7 @@ class _Reader:
             self.gathered_size += len(data) + 8
             self._check_size("the list of chunks", self.gathered_size)
             self.gathered.append(data)
+            self.call.check_gathered(self.gathered_size, len(self.gathered))
         if self.call.request.stream:
             self._check_size("a message", len(data))
             self.backlog = (0 if link.writable() else self.backlog) + FRAME_COST + len(data)

@@ -48,7 +48,8 @@ class CacheKeys:
         self._metadata = sorted(
             e
             for e in entries
-            if e[0] not in (*spans.METADATA_KEYS, mcpclient.KEY, hostmetadata.JOB)
+            if e[0]
+            not in (*spans.METADATA_KEYS, mcpclient.KEY, hostmetadata.JOB, hostmetadata.CALL)
         )
         self._identity = request.identity
         # Nothing notices when a tool reads its baggage through OpenTelemetry.

@@ -15,6 +15,7 @@ from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, Final, Protocol, runtime_checkable
 
 from snakepit import _values, errors
+from snakepit._api import hostmetadata, jobs
 from snakepit._api.context import Context, Input, leave, running, under_way
 from snakepit._api.watchedcontext import WatchedContext
 from snakepit._calls import failures, stacks, wire
@@ -45,6 +46,8 @@ if TYPE_CHECKING:
 FRAME_COST: Final = 64
 """The credit that a frame costs in addition to its payload, in bytes."""
 IN_CHILD: Final = "a forked child of a worker can't reach the host: do it in the tool"
+_CHUNK_OVERHEAD: Final = 16
+"""The most bytes that are counted for a gathered chunk, and that the finished list lacks."""
 _TELL_TIMEOUT: Final = 2.0
 _POLL: Final = 0.002
 _threads_lock: Final = threading.Lock()
@@ -428,11 +431,25 @@ class Call:
             self._gathered += len(data) + 8
             if self._gathered > self.link.max_payload:
                 raise _too_large("the list of chunks", self._gathered, self.link.max_payload)
+            self.check_gathered(self._gathered, len(gathered))
         if self.request.stream:
             self._check_size(data)
             return data
         self.raise_if_stopped()
         return None
+
+    def check_gathered(self, size: int, chunks: int) -> None:
+        """Ends a job's generator as soon as the list of its chunks is certain to be too large."""
+        if size > jobs.MAX_RESULT:
+            self._check_job_result(size - _CHUNK_OVERHEAD * chunks)
+
+    def _check_job_result(self, size: int) -> None:
+        """Refuses what the host wouldn't store, before the host has to read it."""
+        if size > jobs.MAX_RESULT and self.request.id.startswith(hostmetadata.ATTEMPT):
+            most = jobs.MAX_RESULT
+            text = f"a result of {size} bytes or more is too large to keep; at most {most} are"
+            hint = "let the tool write its result to a file or a bucket"
+            raise errors.PayloadTooLargeError(text, hint=hint)
 
     def _check_size(self, data: bytes) -> None:
         if len(data) > self.link.max_payload:
@@ -497,6 +514,10 @@ class Call:
     def _encode_result(self, value: object) -> bytes:
         """Gives the payload of the end. That's empty for a large buffer that the link has lent."""
         parts = value.data if isinstance(value, Encoded) else self.encode(value)
+        if isinstance(parts, bytes):
+            self._check_job_result(len(parts))
+        else:
+            self._check_job_result(sum(memoryview(part).nbytes for part in parts))
         if not isinstance(parts, bytes) and isinstance(self.link, Lending):
             is_lent = self.link.lend(parts)
             if is_lent:

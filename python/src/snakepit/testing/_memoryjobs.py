@@ -75,7 +75,9 @@ class JobStore:
         job_id = f"{session}/{request['id']}" if session else request["id"]
         with self.lock:
             if request["op"] == "submit":
-                submission = msgspec.convert(request["job"], jobs.Submission)
+                given = msgspec.convert(request["job"], jobs.Submission)
+                needed = [_in_session(session, name) for name in given.needs]
+                submission = msgspec.structs.replace(given, needs=needed)
                 self._submit(job_id, submission, request["identity"])
             elif request["op"] == "cancel":
                 _cancel(self._find(job_id).job)
@@ -150,6 +152,11 @@ class JobStore:
             raise errors.InvalidArgumentsError(text)
         self.records.pop(job_id, None)
         self.records[job_id] = JobRecord(job, submission, identity, needs)
+
+
+def _in_session(session: str, job_id: str) -> str:
+    """Gives the id by which callers know a job, for either form that a session's tool may use."""
+    return f"{session}/{job_id.removeprefix(f'{session}/')}" if session else job_id
 
 
 def _end_attempt(job: SubmittedJob, end: jobs.State) -> None:
