@@ -1,9 +1,9 @@
 # The tests. integration/DESIGN.md says what belongs where.
 
-# From 1 to 12: `make test-full` runs only that part of the slices slow and system, as CI does.
+# From 1 to 12: `make test-full` runs only that part of the slices slow and system, and the last release's data, as CI does.
 export TWELFTH ?=
 # The slices of `make test-full`. Each is a target with "test-" before its name.
-SLICES ?= slow system $(if $(TWELFTH),,models pythons releases)
+SLICES ?= slow system $(if $(TWELFTH),,models pythons) releases
 
 # What property tests and the order of tests start from. `make chaos` takes new seeds.
 TEST_SEED ?= 1
@@ -158,9 +158,9 @@ $(BIN)/minio:
 	.ci/step "installing MinIO" $(CONDA_CREATE) $(BIN)/minio-server minio-server; \
 	ln -sf minio-server/bin/minio $@
 
-.PHONY: test-models with-libraries with-models-go with-models-python
+.PHONY: test-models with-libraries with-models-go with-models-python with-torch
 test-models: ## Real libraries, and models from the hub; installs about 6 GB
-	@$(in_turn) with-libraries with-models-go with-models-python
+	@$(in_turn) with-libraries with-models-go with-models-python with-torch
 
 with-libraries: export SNAKEPIT_TEST_PYTHON := $(BIN)/sandbox/bin/python
 with-libraries: need-cc build peers $(BIN)/sandbox/.ready
@@ -172,6 +172,10 @@ with-models-go: build $(BIN)/models/.ready
 
 with-models-python: build $(BIN)/models/.ready
 	@$(call pytest,$(BIN)/models,test-models,-q -p no:cacheprovider --snakepit=$(abspath bin/snakepit) integration/models)
+
+# These tests of the SDK are skipped in .venv.
+with-torch: $(BIN)/models/.ready
+	@cd python; $(call pytest,$(BIN)/models,test-models+torch,-p no:cacheprovider -k 'torch or tensor' $$(grep -l 'importorskip("torch")' tests/*.py))
 
 $(BIN)/sandbox/.ready: integration/testdata/sandbox-requirements.txt python/pyproject.toml
 	@.ci/step "making the environment for the sandbox" .ci/python venv $(@D)
@@ -196,9 +200,12 @@ NEWEST ?= $*
 test-python-%: $(abspath .)/.venv-%/arrow/.ready
 	@$(call sdk_tests,$(abspath .venv-$*),test-pythons+$*,not arrow$(if $(filter $(NEWEST),$*),, and not slow))
 
+# A twelfth has the tests that compat/DESIGN.md names, and of the stored data only that of the last release.
+of_last_release = -run '^TestStoredDataOpensWhole$$/^$(shell tail -1 integration/internal/release/releases.txt | cut -c1-7)$$|^TestHostAndSDKAreUpgradedSeparately$$'
+
 .PHONY: test-releases
 test-releases: need-go dev $(BIN)/rclone movable-python ## Open the data that each release stored
-	@$(TESTRUN) go $@ $(GO_FLAGS) -count=1 -tags integration ./integration/releases
+	@$(TESTRUN) go $@ $(GO_FLAGS) -count=1 -tags integration $(if $(TWELFTH),$(of_last_release)) ./integration/releases
 
 ## Beyond both
 

@@ -47,7 +47,7 @@ func runMarked(ctx context.Context, step, mark string, args []string, out io.Wri
 	return errors.Join(exit, keepResults(step+"+"+mark, results))
 }
 
-// chosenTests are the tests with a mark. If twelfth isn't empty, they are that part of them.
+// chosenTests are the tests with a mark. If twelfth isn't empty, they are that part of them, and the invariants.
 func chosenTests(mark, twelfth string) ([]markedTest, error) {
 	tests, err := findMarks()
 	tests = slices.DeleteFunc(tests, func(test markedTest) bool { return test.mark != mark })
@@ -58,7 +58,8 @@ func chosenTests(mark, twelfth string) ([]markedTest, error) {
 	if err != nil || part < 1 || part > twelfths {
 		return nil, fmt.Errorf("%s is %q, and must be a number from 1 to %d", twelfthVariable, twelfth, twelfths)
 	}
-	return slices.DeleteFunc(tests, func(test markedTest) bool { return test.twelfth() != part }), nil
+	invariants, err := findInvariants()
+	return slices.DeleteFunc(tests, func(test markedTest) bool { return test.twelfth() != part && !invariants[test.name] }), err
 }
 
 // withMissing adds a skip for each test that has no result, because the build has left out its file.

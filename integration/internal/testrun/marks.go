@@ -7,7 +7,6 @@ import (
 	"go/parser"
 	"go/token"
 	"hash/crc32"
-	"io/fs"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -21,18 +20,9 @@ type markedTest struct{ folder, name, mark string }
 // findMarks reads the tests' sources below the working directory, whatever their build tags are.
 func findMarks() ([]markedTest, error) {
 	var all []markedTest
-	err := filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || path == "." {
-			return err
-		}
-		if entry.IsDir() && (entry.Name() == "testdata" || strings.HasPrefix(entry.Name(), ".")) {
-			return fs.SkipDir
-		}
-		if strings.HasSuffix(path, "_test.go") {
-			var some []markedTest
-			some, err = marksOfFile(path)
-			all = append(all, some...)
-		}
+	err := eachFile("_test.go", func(path string) error {
+		some, err := marksOfFile(path)
+		all = append(all, some...)
 		return err
 	})
 	return all, err
