@@ -34,9 +34,10 @@ const (
 type repair struct {
 	s *Store
 
-	visiting slots                 // capacity 1: held while a round visits checkpoints
-	trouble  atomic.Pointer[error] // why the last visit of some checkpoint has failed; nil: none has
-	starts   atomic.Uint64         // counts the starts of nodes that observe has seen, with this node's
+	visiting slots                     // capacity 1: held while a round visits checkpoints
+	trouble  atomic.Pointer[error]     // why the last visit of some checkpoint has failed; nil: none has
+	starts   atomic.Uint64             // counts the starts of nodes that observe has seen, with this node's
+	copiedAt atomic.Pointer[time.Time] // the start of the last round that has given a checkpoint all its missing copies
 
 	nodes  map[string]nodeHistory
 	visits map[hash]*visit
@@ -53,6 +54,7 @@ type visit struct {
 	failingSince time.Time // zero: the last visit has found or made all copies
 	isShort      bool      // too few nodes have answered that they have it
 	err          error     // of the last visit
+	failedAt     time.Time // the start of the round of that visit
 }
 
 func newRepair(s *Store) *repair { return &repair{s: s, visiting: make(slots, 1)} }
@@ -158,13 +160,20 @@ func (r *repair) publish(groups []group, view clusterView) {
 			if len(live) < view.wanted() || v.isShort {
 				short++
 			}
-			if len(live) > 0 && !view.isSettled(live) {
+			if len(live) > 0 && !view.isSettled(live) && !r.hasCopiedSince(v.failedAt) {
 				trouble = cmp.Or(trouble, v.err)
 			}
 		}
 	}
 	r.s.unreplicated.Store(short)
 	r.trouble.Store(&trouble)
+}
+
+// hasCopiedSince reports whether a later round has made copies. An error from before that may have passed: its
+// checkpoint is visited again only after all the others that lack a copy.
+func (r *repair) hasCopiedSince(round time.Time) bool {
+	copiedAt := r.copiedAt.Load()
+	return copiedAt != nil && copiedAt.After(round)
 }
 
 // RepairTrouble says why this node fails to make a copy that a checkpoint needs, or is nil. It doesn't block.
@@ -192,7 +201,11 @@ func (r *repair) visit(ctx context.Context, g group, view clusterView, now time.
 	if !v.failingSince.IsZero() && now.Sub(v.failingSince) >= absenceGrace {
 		c.distrustSilent()
 	}
+	holders := len(c.holders)
 	copyErr := c.complete(ctx)
+	if copyErr == nil && len(c.holders) > holders {
+		r.copiedAt.Store(&now)
+	}
 	c.releaseDrained()
 	v.isShort, v.err = len(c.holders) < view.wanted(), nil
 	if c.isNowhere(copyErr) {
@@ -206,7 +219,7 @@ func (r *repair) visit(ctx context.Context, g group, view clusterView, now time.
 		return
 	}
 	if ctx.Err() == nil && r.s.isNamedBy(g) {
-		v.err = err
+		v.err, v.failedAt = err, now
 	}
 	if v.err != nil && v.failingSince.IsZero() {
 		r.s.log.Warn("the memory of a session lacks a copy", "session", g.rows[0].Session, "error", err)

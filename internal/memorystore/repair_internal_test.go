@@ -265,3 +265,20 @@ func TestPassingReadErrorDoesNotMarkAChunkAsDamaged(t *testing.T) {
 	must(t, b.Evacuate(t.Context()))
 	c.wantFiles(1, 1)
 }
+
+func TestErrorOfARepairIsForgottenOnceALaterRoundMakesCopies(t *testing.T) {
+	_, a, b, _ := newNetwork(t)
+	a.save("ann", dict("a"))
+	a.repairAt(0)
+	for _, waiting := range a.repair.visits { // Its last visit has failed, and its next one is far behind the others.
+		waiting.err, waiting.failedAt = errors.New("the host is still starting"), time.Unix(1e9, 0)
+		waiting.failingSince = waiting.failedAt
+	}
+	a.save("bob", dict("b"))
+	b.leave()
+	a.repairAt(time.Second)
+	a.wantUnreplicated(1)
+	if err := a.RepairTrouble(); err != nil {
+		t.Errorf("a repair that makes copies says: %v", err)
+	}
+}
