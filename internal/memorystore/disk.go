@@ -73,9 +73,8 @@ func (d *disk) checkFormat() error {
 	}
 	format, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	if err != nil || format < 1 {
-		e := errdefs.New(errdefs.InvalidConfig, "%s doesn't have the number of a format", path)
-		e.Hint = fmt.Sprintf("if this program has written the folder, write %d into that file", folderFormat)
-		return e
+		// The file is damaged, and create writes it anew. Each manifest has its own format, so none is misread.
+		return os.Remove(path)
 	}
 	if format > folderFormat {
 		e := errdefs.New(errdefs.VersionMismatch, "the memory of sessions in %s has format %d, and this program knows format %d", d.dir, format, folderFormat)
