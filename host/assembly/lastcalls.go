@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 
@@ -18,13 +19,21 @@ import (
 const (
 	// lastCallsFile has a header line, and then the engine's LastCalls. It's in the data directory.
 	lastCallsFile   = "last-calls"
-	lastCallsFormat = 1
+	lastCallsFormat = 2 // 1 has no checksum
 )
 
 // lastCallsHeader names the only start that may use the file. A single host wins one election at each start, in
 // every release. So the term also shows a start in between by a release that ignores the file.
-func lastCallsHeader(generation, term uint64) []byte {
-	return fmt.Appendf(nil, "format %d generation %d term %d\n", lastCallsFormat, generation, term)
+func lastCallsHeader(generation, term uint64, calls []byte) []byte {
+	return fmt.Appendf(nil, "format %d generation %d term %d sum %08x\n", lastCallsFormat, generation, term, crc32.ChecksumIEEE(calls))
+}
+
+// lastCallsFor returns the times in a file, unless that is damaged or meant for another start. A wrong time could
+// let a session expire early.
+func lastCallsFor(generation, term uint64, content []byte) (calls []byte, ok bool) {
+	_, calls, _ = bytes.Cut(content, []byte("\n"))
+	format1 := fmt.Appendf(nil, "format 1 generation %d term %d\n", generation, term)
+	return calls, bytes.HasPrefix(content, lastCallsHeader(generation, term, calls)) || bytes.HasPrefix(content, format1)
 }
 
 // lastCalls passes the times of the sessions' last calls from one start to the next.
@@ -43,7 +52,7 @@ func (l *lastCalls) leave(ctx context.Context) {
 	calls, err := l.engine.Handover().LastCalls(context.WithoutCancel(ctx))
 	if err == nil && calls != nil {
 		now := l.registry.Overview()
-		content := append(lastCallsHeader(now.Generation, now.Term+1), calls...)
+		content := append(lastCallsHeader(now.Generation, now.Term+1, calls), calls...)
 		err = files.Replace(l.path, content, files.Options{Sync: files.SyncNothing}) // An empty file is ignored.
 	}
 	if err != nil {
@@ -60,7 +69,7 @@ func (l *lastCalls) take(ctx context.Context) {
 	err = errors.Join(err, os.Remove(l.path))
 	if err == nil && l.registry != nil {
 		now := l.registry.Overview()
-		if calls, isForThisStart := bytes.CutPrefix(content, lastCallsHeader(now.Generation, now.Term)); isForThisStart {
+		if calls, isForThisStart := lastCallsFor(now.Generation, now.Term, content); isForThisStart {
 			err = l.engine.Handover().TakeLastCalls(ctx, calls)
 		}
 	}
