@@ -12,11 +12,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/snakepit-go/snakepit/cluster"
-	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -53,15 +51,6 @@ func newRuin(t *testing.T) ruin {
 }
 
 func (r ruin) file(name string) string { return filepath.Join(r.dir, name) }
-
-func (r ruin) size(t *testing.T, name string) int64 {
-	t.Helper()
-	st, err := os.Stat(r.file(name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return st.Size()
-}
 
 // snapshots are the folders of the snapshots, newest first.
 func (r ruin) snapshots(t *testing.T) []string {
@@ -115,71 +104,67 @@ func (r ruin) wantSessions(t *testing.T, n *cluster.Node, ids []string) {
 	}
 }
 
-func TestTornLogIsSetAsideAndTheSnapshotTakesOver(t *testing.T) {
-	slow.Test(t)
-	t.Parallel()
-	whole := newRuin(t).size(t, "raft.db")
-	for _, at := range []int64{1, 512, 4096, 8191, 8192, 12288, 16384, 20480, whole / 2, whole - 4096, whole - 1} {
-		if at >= whole {
-			continue
-		}
-		t.Run(fmt.Sprintf("%dOf%d", at, whole), func(t *testing.T) {
-			t.Parallel()
-			r := newRuin(t)
-			if err := os.Truncate(r.file("raft.db"), at); err != nil {
-				t.Fatal(err)
-			}
-			n := open(t, r.dir)
-			intact := len(n.SetAside()) == 0 // what is cut off may be of no use
+// acceptLoss expects that the node doesn't start, also at a second try, and runs the command that the error names.
+func acceptLoss(t *testing.T, dir string) {
+	t.Helper()
+	for range 2 {
+		n, err := cluster.Open(t.Context(), cluster.Config{Dir: dir})
+		if err == nil {
 			closed(t, n)
-			if intact {
-				r.wantBack(t, slices.Concat(r.old, r.late), 0)
-				return
-			}
-			if left, err := filepath.Glob(r.file("raft.db.torn*")); err != nil || len(left) != 1 {
-				t.Errorf("the torn log is kept as %v (%v)", left, err)
-			}
-			r.wantBack(t, r.old, 0)
-		})
+			t.Fatal("the node has started without the operator's consent")
+		}
+		if hint := errdefs.Of(err).Hint; !strings.Contains(hint, "snakepit cluster recover --yes") {
+			t.Fatalf("%v has the hint %q", err, hint)
+		}
+	}
+	if _, err := cluster.Recover(dir); err != nil {
+		t.Fatal(err)
 	}
 }
 
-func TestGarbageInTheLogIsSetAside(t *testing.T) {
+func TestBoltThatTheSnapshotCoversIsRebuiltWithoutALoss(t *testing.T) {
 	t.Parallel()
-	r := newRuin(t)
-	f, err := os.OpenFile(r.file("raft.db"), os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
+	for name, spoil := range map[string]func(path string) error{
+		"gone":    os.Remove,
+		"empty":   func(path string) error { return os.Truncate(path, 0) },
+		"garbage": func(path string) error { return os.WriteFile(path, []byte(strings.Repeat("garbage ", 1024)), 0o600) },
+	} {
+		dir := t.TempDir()
+		n := open(t, dir)
+		mustOpen(t, n, "a")
+		closed(t, n)
+		if err := spoil(filepath.Join(dir, "raft.db")); err != nil {
+			t.Fatal(err)
+		}
+		n = open(t, dir)
+		ruin{}.wantSessions(t, n, []string{"a"})
+		if warning := n.DamageWarning(); n.HasLostLog() || !strings.Contains(warning, "repaired") {
+			t.Errorf("%s: the warning is %q", name, warning)
+		}
 	}
-	garbage := strings.Repeat("garbage ", 1024)
-	if _, err := f.WriteString(garbage); err != nil {
-		t.Fatal(err)
-	}
-	f.Close()
-	r.wantBack(t, r.old, 1)
 }
 
-func TestLostLogRaisesTheGeneration(t *testing.T) {
+func TestLostBoltCostsOnlyTheEntriesThatNoOtherFileHas(t *testing.T) {
 	t.Parallel()
 	r := newRuin(t)
-	if err := os.Remove(r.file("raft.db")); err != nil {
+	if err := os.Truncate(r.file("raft.db"), 5000); err != nil {
 		t.Fatal(err)
 	}
-	r.wantBack(t, r.old, 0)
-	r = newRuin(t)
-	if err := os.Truncate(r.file("raft.db"), 0); err != nil {
-		t.Fatal(err)
+	acceptLoss(t, r.dir)
+	if left, err := filepath.Glob(r.file("raft.db.torn*")); err != nil || len(left) != 1 {
+		t.Errorf("the torn log is kept as %v (%v)", left, err)
 	}
-	r.wantBack(t, r.old, 0)
+	r.wantBack(t, slices.Concat(r.old, r.late), 0)
 }
 
 func TestLostLogWithoutASnapshotLeavesNothingButHigherEpochs(t *testing.T) {
 	t.Parallel()
 	for _, lose := range []func(path string) error{os.Remove, func(path string) error { return os.Truncate(path, 10_000) }} {
 		r := newRuin(t)
-		if err := errors.Join(lose(r.file("raft.db")), os.RemoveAll(r.file("snapshots"))); err != nil {
+		if err := errors.Join(lose(r.file("raft.db")), lose(r.file("raft.tail")), os.RemoveAll(r.file("snapshots"))); err != nil {
 			t.Fatal(err)
 		}
+		acceptLoss(t, r.dir)
 		n := open(t, r.dir)
 		r.wantSessions(t, n, nil)
 		closed(t, n)
@@ -204,6 +189,7 @@ func TestGenerationsGrowWithEachLoss(t *testing.T) {
 		if err := errors.Join(os.Remove(filepath.Join(dir, "raft.db")), os.RemoveAll(filepath.Join(dir, "snapshots"))); err != nil {
 			t.Fatal(err)
 		}
+		acceptLoss(t, dir)
 	}
 }
 
@@ -217,7 +203,8 @@ func TestIdentityFromAnOldCopyLearnsTheGeneration(t *testing.T) {
 	if err := os.Remove(r.file("raft.db")); err != nil {
 		t.Fatal(err)
 	}
-	r.wantBack(t, r.old, 0)
+	acceptLoss(t, r.dir)
+	r.wantBack(t, slices.Concat(r.old, r.late), 0)
 	if err := os.WriteFile(r.file("node.json"), old, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -227,6 +214,7 @@ func TestIdentityFromAnOldCopyLearnsTheGeneration(t *testing.T) {
 	if err := errors.Join(os.Remove(r.file("raft.db")), os.RemoveAll(r.file("snapshots"))); err != nil {
 		t.Fatal(err)
 	}
+	acceptLoss(t, r.dir)
 	if s := mustOpen(t, open(t, r.dir), "last"); s.Epoch <= highest {
 		t.Errorf("epoch %x after %x", s.Epoch, highest)
 	}
@@ -255,28 +243,30 @@ func TestDamagedSnapshotIsSetAsideAndTheLogTakesOver(t *testing.T) {
 	}
 }
 
-func TestLogThatCannotFollowTheSnapshotIsSetAside(t *testing.T) {
+func TestEntriesAfterAHoleAreKept(t *testing.T) {
 	t.Parallel()
 	r := newRuin(t)
-	editLog(t, r, func(log *raftboltdb.BoltStore, _, last uint64) error { return log.DeleteRange(1, last-2) })
-	r.wantBack(t, r.old, 1)
+	editLog(t, r, func(log raft.LogStore, _, last uint64) error { return log.DeleteRange(last-3, last-2) })
+	acceptLoss(t, r.dir)
+	r.wantBack(t, slices.Concat(r.old, r.late[:6], r.late[8:]), 0)
 }
 
-func TestHoleInTheLogSetsItAside(t *testing.T) {
+func TestLogThatCannotFollowTheSnapshotIsALoss(t *testing.T) {
 	t.Parallel()
 	r := newRuin(t)
-	editLog(t, r, func(log *raftboltdb.BoltStore, _, last uint64) error { return log.DeleteRange(last-3, last-2) })
-	r.wantBack(t, r.old, 1)
+	editLog(t, r, func(log raft.LogStore, _, last uint64) error { return log.DeleteRange(1, last-2) })
+	acceptLoss(t, r.dir)
+	r.wantBack(t, slices.Concat(r.old, r.late[8:]), 0)
 }
 
 func TestNodeThatEndedInItsVeryFirstStartBeginsAnew(t *testing.T) {
 	t.Parallel()
-	r := newRuin(t)
-	editLog(t, r, func(log *raftboltdb.BoltStore, first, last uint64) error { return log.DeleteRange(first, last) })
-	if err := os.RemoveAll(r.file("snapshots")); err != nil {
-		t.Fatal(err)
-	}
-	r.wantBack(t, nil, 1)
+	r := ruin{dir: t.TempDir()}
+	editLog(t, r, func(log raft.LogStore, _, _ uint64) error {
+		stable, _ := log.(raft.StableStore)
+		return stable.SetUint64([]byte("CurrentTerm"), 1)
+	})
+	r.wantBack(t, nil, 0)
 }
 
 func TestSecondNodeTouchesNothing(t *testing.T) {
@@ -295,25 +285,18 @@ func TestSecondNodeTouchesNothing(t *testing.T) {
 	}
 }
 
-func TestLogThatEndsBeforeTheSnapshotIsDropped(t *testing.T) {
+func TestLogThatEndsEarlyIsALoss(t *testing.T) {
 	t.Parallel()
 	r := newRuin(t)
-	editLog(t, r, func(log *raftboltdb.BoltStore, _, last uint64) error { return log.DeleteRange(15, last) })
-	r.highest = 0 // the late ones are as if they had never been
+	editLog(t, r, func(log raft.LogStore, _, last uint64) error { return log.DeleteRange(15, last) })
+	acceptLoss(t, r.dir)
 	r.wantBack(t, r.old, 0)
 }
 
 // editLog changes a node's log while nobody has it open.
-func editLog(t *testing.T, r ruin, edit func(log *raftboltdb.BoltStore, first, last uint64) error) {
+func editLog(t *testing.T, r ruin, edit func(log raft.LogStore, first, last uint64) error) {
 	t.Helper()
-	log, err := raftboltdb.NewBoltStore(r.file("raft.db"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	err0 := cluster.RecoverTail(r.dir, log)
-	first, err1 := log.FirstIndex()
-	last, err2 := log.LastIndex()
-	if err := errors.Join(err0, err1, err2, edit(log, first, last), log.Close()); err != nil {
+	if err := cluster.EditLog(r.dir, edit); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -326,7 +309,7 @@ func TestEntryOfANewerProgramKeepsTheNodeClosedAndTheLogWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	var newer uint64
-	editLog(t, r, func(log *raftboltdb.BoltStore, _, last uint64) error {
+	editLog(t, r, func(log raft.LogStore, _, last uint64) error {
 		newer = last + 1
 		var before raft.Log
 		if err := log.GetLog(last, &before); err != nil {
@@ -341,12 +324,17 @@ func TestEntryOfANewerProgramKeepsTheNodeClosedAndTheLogWhole(t *testing.T) {
 			t.Errorf("%v doesn't say what is needed", err)
 		}
 	}
-	editLog(t, r, func(log *raftboltdb.BoltStore, first, last uint64) error {
+	editLog(t, r, func(log raft.LogStore, first, last uint64) error {
 		var kept raft.Log
 		if err := log.GetLog(newer, &kept); err != nil || string(kept.Data) != string(entry) || first != 1 {
 			t.Errorf("the entry is gone: %v", err)
 		}
-		return log.DeleteRange(newer, last) // what the newer program's downgrade would do
+		for i := newer; i <= last; i++ { // what the newer program's downgrade would do
+			if err := log.StoreLog(&raft.Log{Index: i, Term: kept.Term, Type: raft.LogNoop}); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 	r.wantBack(t, slices.Concat(r.old, r.late), 0)
 }
@@ -374,7 +362,7 @@ func TestIdentityIsNeverGuessed(t *testing.T) {
 		},
 	} {
 		r := newRuin(t)
-		if err := spoil(r.file("node.json")); err != nil {
+		if err := errors.Join(spoil(r.file("node.json")), spoil(r.file("node.copy.json"))); err != nil {
 			t.Fatal(err)
 		}
 		n, err := cluster.Open(context.WithoutCancel(t.Context()), cluster.Config{Dir: r.dir})

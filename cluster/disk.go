@@ -18,11 +18,15 @@ import (
 // keepSnaps is how many snapshots are kept.
 const keepSnaps = 2
 
+// diskFormat is the format of a node's files. Format 2 adds checksums and the tail's footer, all in places that
+// programs of format 1 ignore. So a node writes it at once, and can still go back.
+const diskFormat = 2
+
 // disk is a node's files, checked and open:
 //
-//	node.json         the identity
+//	node.json         the identity, and node.copy.json the same again
 //	raft.db           Raft's log, term and vote
-//	raft.tail         the log's newest entries, while the node runs and after a crash
+//	raft.tail         the log's newest entries, and a footer that says how far the log reaches
 //	snapshots/        the registry at some index of the log, two of them
 //	tokens.json       how old join tokens are; without it their day begins anew
 //	*.torn*, *.bad    what was damaged and set aside
@@ -39,7 +43,8 @@ type disk struct {
 	snapshots raft.SnapshotStore
 	newest    *raft.SnapshotMeta // nil: there is none
 	aside     []string           // what was set aside now, for people
-	raised    bool               // the generation was raised now
+	isMended  bool               // a file was found damaged or missing now
+	loss      logLoss            // what the registry has lost since the last start that became ready
 
 	mu       sync.Mutex // guards all below, once Raft runs
 	identity identity
@@ -51,40 +56,52 @@ type logStore interface {
 	raft.StableStore
 }
 
-// openDisk opens the files in dir, and mends what the sole member of a cluster can mend:
+// openDisk opens the files in dir, and mends them: see mendLog. A snapshot that was never finished is removed, and
+// a damaged one is set aside.
 //
-//	raft.db torn, with a hole, or beginning     generation raised, log set aside: the registry is
-//	after the newest good snapshot ends         what that snapshot holds, or empty
-//	raft.tail damaged, or missing after a crash the same
-//	raft.db missing or empty beside node.json   the same, with nothing to set aside
-//	raft.db ends before the snapshot does       its entries are dropped: the snapshot has them
-//	newest snapshot damaged                     set aside: the one before and the log give the same
-//	snapshot never finished                     removed
-//
-// Damage that reaches the last record of raft.tail looks like an append that a power cut has torn, and goes unnoticed.
-//
-// These are errors, and nothing is touched: a snapshot or an entry of a newer program; a
-// lost log of a member among several (see memberLost); a node.json that is unreadable, or
-// gone beside a log, since an id or a generation is never guessed. Entries since the last
-// snapshot stay in the log that was set aside; nothing reads them.
+// These are errors, and the log stays as it is: files of a newer program; a loss that needs the operator's
+// consent; an identity of which both copies are lost, since an id or a generation is never guessed.
 func openDisk(dir string, log hclog.Logger, fail func(error)) (*disk, error) {
-	d := &disk{dir: dir, log: log, fail: fail, health: diskHealth{changed: make(chan struct{}, 1)}}
-	known, err := d.openIdentity()
-	if err != nil {
-		return nil, err
+	d := newDisk(dir, log, fail)
+	return d, d.open(d.mendLog)
+}
+
+func newDisk(dir string, log hclog.Logger, fail func(error)) *disk {
+	return &disk{dir: dir, log: log, fail: fail, health: diskHealth{changed: make(chan struct{}, 1)}}
+}
+
+// open calls mend if the log lacks entries that it has had.
+func (d *disk) open(mend func(*logSurvey) error) (err error) {
+	if err := d.openIdentity(); err != nil {
+		return err
 	}
-	damage, err := d.openLog()
+	damage, err := d.openLog(d.identity.Ahead)
 	if err != nil {
-		return nil, err
+		return err
 	}
+	defer func() {
+		if err != nil {
+			_ = d.close() // err says more
+		}
+	}()
 	if err := d.openSnapshots(); err != nil {
-		return nil, firstOf(err, d.close())
+		return err
 	}
-	if err := d.mendLog(damage, known); err != nil {
-		return nil, firstOf(err, d.close())
+	s, err := d.surveyLog(damage)
+	if err != nil {
+		return err
 	}
-	d.logs = d.bolt
-	return d, nil
+	d.isMended = d.isMended || s.damage() != nil
+	if s.loss() != lostNothing {
+		if err := mend(s); err != nil {
+			return err
+		}
+	}
+	if err := d.beginLog(s); err != nil {
+		return err
+	}
+	d.logs, d.loss = d.bolt, d.identity.Loss
+	return nil
 }
 
 func (d *disk) close() error {
@@ -96,29 +113,27 @@ func (d *disk) close() error {
 	return open.close()
 }
 
-// openIdentity reads the node's identity, or makes it. known is true if the node had an identity
-// before, and so must have a log too.
-func (d *disk) openIdentity() (known bool, err error) {
+// openIdentity reads the node's identity, or makes it.
+func (d *disk) openIdentity() (err error) {
 	if err := d.makeDir(); err != nil {
-		return false, err
+		return err
 	}
+	var known bool
 	if d.identity, known, err = readIdentity(d.dir); err != nil {
-		return false, err
-	}
-	if known && d.identity.Ahead {
-		d.identity.Ahead = false
-		return false, d.identity.write(d.dir)
+		return err
 	}
 	if known {
-		return true, nil
+		return d.identity.restoreCopies(d.dir)
 	}
-	if _, err := os.Lstat(d.path(logFile)); err == nil {
-		e := errdefs.New(errdefs.Internal, "%s is gone, but %s is there", d.path(identityFile), logFile)
-		e.Hint = "bring it back from a copy, or move the whole directory away to begin anew"
-		return false, e
+	for _, name := range []string{logFile, tailFileName, snapshotsDir} {
+		if _, err := os.Lstat(d.path(name)); err == nil {
+			e := errdefs.New(errdefs.Internal, "%s is gone, but %s is there", d.path(identityFile), name)
+			e.Hint = "bring it back from a copy, or move the whole directory away to begin anew"
+			return e
+		}
 	}
-	d.identity = identity{ID: newUUID()}
-	return false, d.identity.write(d.dir)
+	d.identity = identity{ID: newUUID(), Ahead: true}
+	return d.identity.write(d.dir)
 }
 
 // makeDir makes the directory, and checks whether it can be written: Raft's own error for an
@@ -142,18 +157,10 @@ func (d *disk) probe() error {
 	return os.Remove(probe)
 }
 
-// raiseGeneration begins a new generation of epochs, at most once for each opening of the disk. The
-// new generation is durable when raiseGeneration returns.
+// raiseGeneration begins a new generation of epochs, which is durable when raiseGeneration returns.
 func (d *disk) raiseGeneration() error {
-	if d.raised {
-		return nil
-	}
-	d.identity.Generation = max(d.identity.Generation, d.snapshotGeneration()) + 1
-	if err := d.identity.write(d.dir); err != nil {
-		return err
-	}
-	d.raised = true
-	return nil
+	past := d.snapshotGeneration()
+	return d.change(func(id *identity) { id.Generation = max(id.Generation, past) + 1 })
 }
 
 // noteGeneration keeps a generation that is higher than the identity's generation. That happens when
@@ -210,15 +217,8 @@ func (d *disk) currentIdentity() identity {
 	return d.identity
 }
 
-// memberLost refuses to go on without a log that other nodes count on: a vote that was given and
-// forgotten could be given twice.
-func (d *disk) memberLost(damage error) error {
-	e := errdefs.Wrap(errdefs.Internal, damage, "%s is lost, and this node is a member of cluster %s", d.path(logFile), d.identity.Cluster)
-	e.Hint = "nothing is lost that the cluster acknowledged: move the directory away, let the host join as a new node, and remove node " + d.identity.ID
-	return e
-}
-
 func (d *disk) setAside(what, to string, why error) {
+	d.isMended = true
 	d.aside = append(d.aside, fmt.Sprintf("%s is damaged and was moved to %s: %v", what, to, why))
 	d.log.Error("file of the registry is damaged and was set aside", "file", what, "to", to, "error", why)
 }

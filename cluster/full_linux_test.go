@@ -125,7 +125,11 @@ func TestDiskThatIsFullAtTheStartIsToldSo(t *testing.T) {
 	t.Parallel()
 	full := 0
 	for pages := 1; pages < 40; pages++ {
-		dir := smallDisk(t, fmt.Sprintf("size=%dk", 4*pages))
+		size := 4 * pages
+		if pages > 12 { // The steps after the making of raft.tail.
+			size += 512
+		}
+		dir := smallDisk(t, fmt.Sprintf("size=%dk", size))
 		n, err := cluster.Open(t.Context(), cluster.Config{Dir: filepath.Join(dir, "registry")})
 		if err != nil {
 			wantReason(t, err, errdefs.DiskFull)

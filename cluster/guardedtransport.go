@@ -14,7 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// guardedTransport carries Raft's messages to and from other nodes, with three guards.
+// guardedTransport carries Raft's messages to and from other nodes, with four guards.
 //
 // Messages of another cluster are refused. Raft obeys any sender of a higher term, also the leader of
 // a cluster that this cluster was recovered from. So each message carries its sender's cluster behind
@@ -25,19 +25,22 @@ import (
 //
 // A stuck follower's answers to heartbeats don't count. A leader that needs such a follower for its
 // majority steps down, so that writes fail and leases end as they do without a majority.
+//
+// A node that has lost entries refuses the votes that its abstention forbids.
 type guardedTransport struct {
 	*raft.NetworkTransport
 
-	cluster   func() string // empty: none yet
-	hangs     func() bool
-	heard     *heardFollowers
-	stuck     *stuckFollowers
-	raft      atomic.Pointer[raft.Raft] // nil: Raft hasn't started
-	passed    chan raft.RPC
-	commits   chan commitNotice
-	closing   sync.Once
-	closed    chan struct{}
-	filtering sync.WaitGroup
+	cluster    func() string // empty: none yet
+	hangs      func() bool
+	abstention *abstention
+	heard      *heardFollowers
+	stuck      *stuckFollowers
+	raft       atomic.Pointer[raft.Raft] // nil: Raft hasn't started
+	passed     chan raft.RPC
+	commits    chan commitNotice
+	closing    sync.Once
+	closed     chan struct{}
+	filtering  sync.WaitGroup
 }
 
 // resendWait is the pause before entries are sent again that didn't arrive.
@@ -46,8 +49,9 @@ const resendWait = 50 * time.Millisecond
 // errDiskHangs refuses to send, and to renew the lease, while the disk hangs.
 var errDiskHangs = errors.New("this node's disk hangs, and so it leads nobody and owns nothing")
 
-func newGuardedTransport(t *raft.NetworkTransport, cluster func() string, hangs func() bool, profile timing) *guardedTransport {
+func newGuardedTransport(t *raft.NetworkTransport, cluster func() string, hangs func() bool, abstention *abstention, profile timing) *guardedTransport {
 	g := &guardedTransport{NetworkTransport: t, cluster: cluster, hangs: hangs, heard: newHeardFollowers(), passed: make(chan raft.RPC), closed: make(chan struct{})}
+	g.abstention = abstention
 	g.commits = make(chan commitNotice, 4)
 	g.stuck = newStuckFollowers(profile.scale(raftTimeout))
 	g.filtering.Go(g.filter)
@@ -60,7 +64,7 @@ func (g *guardedTransport) filter() {
 	for {
 		select {
 		case rpc := <-g.NetworkTransport.Consumer():
-			if !g.refuse(rpc) {
+			if !g.refuse(rpc) && !g.abstention.refuse(rpc) {
 				early.amend(rpc)
 				g.pass(rpc)
 			}

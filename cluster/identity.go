@@ -1,11 +1,13 @@
 package cluster
 
 import (
+	"bytes"
 	"crypto/rand"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -30,6 +32,12 @@ type identity struct {
 	Start start `json:"start,omitzero"`
 	// Ahead says that the identity was made before there was a log: see [NodeID].
 	Ahead bool `json:"ahead,omitempty"`
+	// Format is diskFormat once the log has that format. A program of format 1 drops the field.
+	Format int `json:"format,omitempty"`
+	// Loss is what the log has lost, until a start has told of it.
+	Loss logLoss `json:"loss,omitempty"`
+	// Owed is set from the loss of entries that other voters may count on, until the node has caught up.
+	Owed owedEntries `json:"owed,omitzero"`
 }
 
 // start is one run of a node's process.
@@ -39,7 +47,12 @@ type start struct {
 	Process driver.Process   `json:"process"`
 }
 
-const identityFile = "node.json"
+const (
+	identityFile = "node.json"
+	identityCopy = "node.copy.json"
+	// sumField begins the last field of those files: the CRC-32 of all bytes before it.
+	sumField = `,"sum":"`
+)
 
 // NodeID returns the id of the node in a directory, without opening the registry. It makes the id if
 // there is none yet. A certificate names the node, and is asked for before there is a port to join by.
@@ -48,15 +61,8 @@ const identityFile = "node.json"
 // Errors: as those of [Open].
 func NodeID(dir string) (string, error) {
 	d := &disk{dir: dir}
-	known, err := d.openIdentity()
-	if err != nil {
+	if err := d.openIdentity(); err != nil {
 		return "", openError(dir, err)
-	}
-	if !known {
-		d.identity.Ahead = true
-		if err := d.identity.write(dir); err != nil {
-			return "", openError(dir, err)
-		}
 	}
 	return d.identity.ID, nil
 }
@@ -79,36 +85,87 @@ func Alone(dir string) (bool, error) {
 		return false, openError(dir, err)
 	}
 	_, err = os.Stat(filepath.Join(dir, logFile))
-	hasRegistry := err == nil || id.Cluster != ""
+	hasRegistry := err == nil || id.Cluster != "" || id.Format != 0
 	return hasRegistry && !id.Member, nil
 }
 
-// readIdentity reads the identity in dir. known is false when there is none yet.
+// readIdentity reads the first sound copy of the identity in dir. known is false when there is none yet.
 func readIdentity(dir string) (id identity, known bool, err error) {
-	content, err := os.ReadFile(filepath.Join(dir, identityFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return identity{}, false, nil
+	isDamaged := false
+	for _, name := range []string{identityFile, identityCopy} {
+		content, err := os.ReadFile(filepath.Join(dir, name))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return identity{}, false, err
+		}
+		id, isSound := decodeIdentity(content)
+		if isSound && id.Format > diskFormat {
+			return identity{}, false, errdefs.New(errdefs.VersionMismatch, "the registry in %s has format %d, and this program reads up to %d: start the newer program", dir, id.Format, diskFormat)
+		}
+		if isSound {
+			return id, true, nil
+		}
+		isDamaged = true
 	}
-	if err != nil {
-		return identity{}, false, err
-	}
-	if err := json.Unmarshal(content, &id); err != nil || id.ID == "" {
-		e := errdefs.New(errdefs.Internal, "%s says nothing of use", filepath.Join(dir, identityFile))
+	if isDamaged {
+		e := errdefs.New(errdefs.Internal, "%s is damaged, and has no sound copy", filepath.Join(dir, identityFile))
 		e.Hint = "bring it back from a copy, or move the whole directory away to begin anew"
 		return identity{}, false, e
 	}
-	return id, true, nil
+	return identity{}, false, nil
 }
 
-// write stores the identity in dir, and leaves either the old file or the new file there. The file is
+func decodeIdentity(content []byte) (id identity, isSound bool) {
+	if err := json.Unmarshal(content, &id); err != nil || id.ID == "" {
+		return id, false
+	}
+	fields, _, hasSum := bytes.Cut(content, []byte(sumField))
+	if !hasSum {
+		return id, id.Format == 0
+	}
+	return id, bytes.Equal(content, withSum(fields))
+}
+
+// withSum ends a JSON object that lacks its closing brace.
+func withSum(fields []byte) []byte {
+	return fmt.Appendf(nil, "%s%s%08x\"}\n", fields, sumField, crc32.ChecksumIEEE(fields))
+}
+
+func (id identity) encode() ([]byte, error) {
+	content, err := json.Marshal(id)
+	return withSum(bytes.TrimSuffix(content, []byte("}"))), err
+}
+
+// write stores both copies of the identity in dir, and leaves either the old or the new content in each. They are
 // durable when write returns.
 func (id identity) write(dir string) error {
-	content, err := json.Marshal(id)
+	content, err := id.encode()
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(dir, identityFile)
-	return files.Replace(path, append(content, '\n'), files.Options{Temp: path + ".next"})
+	for _, name := range []string{identityFile, identityCopy} {
+		path := filepath.Join(dir, name)
+		if err := files.Replace(path, content, files.Options{Temp: path + ".next"}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restoreCopies writes the identity unless both copies have it.
+func (id identity) restoreCopies(dir string) error {
+	want, err := id.encode()
+	if err != nil {
+		return err
+	}
+	for _, name := range []string{identityFile, identityCopy} {
+		if got, _ := os.ReadFile(filepath.Join(dir, name)); !bytes.Equal(got, want) { // an unreadable copy differs too
+			return id.write(dir)
+		}
+	}
+	return nil
 }
 
 // newUUID returns a random UUID of version 4.

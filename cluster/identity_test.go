@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -54,6 +55,7 @@ func TestLogThatIsLostIsMissedWhateverWasAskedBefore(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	acceptLoss(t, dir)
 	if after := mustOpen(t, open(t, dir), "s"); after.Epoch <= before.Epoch {
 		t.Errorf("epoch %x after %x", after.Epoch, before.Epoch)
 	}
@@ -63,7 +65,7 @@ func TestNoIDIsGuessedBesideALog(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	closed(t, open(t, dir))
-	if err := os.Remove(filepath.Join(dir, "node.json")); err != nil {
+	if err := errors.Join(os.Remove(filepath.Join(dir, "node.json")), os.Remove(filepath.Join(dir, "node.copy.json"))); err != nil {
 		t.Fatal(err)
 	}
 	_, err := cluster.NodeID(dir)

@@ -70,8 +70,11 @@ func (m *membership) awaitRaisedLevel(ctx context.Context) error {
 	}
 }
 
-// isSoleMember reports whether this node is the only member.
+// isSoleMember reports whether this node is the only member. A damaged log may end before the others have joined.
 func (n *Node) isSoleMember() bool {
+	if n.abstention.isActive() {
+		return false
+	}
 	servers := serversOf(n.raft)
 	return len(servers) == 1 && servers[0].ID == raft.ServerID(n.ID())
 }

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/snakepit-go/snakepit/internal/boltfile"
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -20,12 +20,20 @@ const (
 	lockWait = time.Second // for another process that is about to end
 )
 
-// currentTerm is the key under which Raft keeps its term.
-const currentTerm = "CurrentTerm"
+// The keys under which Raft keeps its term and its vote.
+const (
+	currentTerm       = "CurrentTerm"
+	lastVoteTerm      = "LastVoteTerm"
+	lastVoteCandidate = "LastVoteCand"
+)
 
-// openLog opens the log. If the file or its tail is torn, damage says why. The log
-// is opened before all else in the directory, since its lock keeps other processes out.
-func (d *disk) openLog() (damage, err error) {
+// openLog opens bolt, unless damage says why it can't be used. The log is opened before all else in the
+// directory, since its lock keeps other processes out.
+func (d *disk) openLog(isNew bool) (damage, err error) {
+	st, err := os.Stat(d.path(logFile))
+	if !isNew && (errors.Is(err, os.ErrNotExist) || (err == nil && st.Size() == 0)) {
+		return errors.New("it's missing or empty"), nil
+	}
 	err = boltfile.Check(d.path(logFile))
 	if errors.Is(err, boltfile.ErrTorn) {
 		return err, nil
@@ -33,40 +41,7 @@ func (d *disk) openLog() (damage, err error) {
 	if err != nil {
 		return nil, d.inUse(err)
 	}
-	if err := d.openBolt(); err != nil {
-		return nil, err
-	}
-	err = d.bolt.guarded(d.bolt.tail.recover)
-	if errors.Is(err, errTailDamaged) || errors.Is(err, boltfile.ErrTorn) {
-		return err, nil
-	}
-	if err != nil {
-		return nil, firstOf(err, d.close())
-	}
-	return nil, nil
-}
-
-// mendLog begins a new log in place of a damaged log, and makes the log fit the snapshot. known says
-// that the node has run in this directory before, so that an empty log counts as lost.
-func (d *disk) mendLog(damage error, known bool) error {
-	if damage == nil {
-		damage = d.checkLog()
-	}
-	if damage != nil && d.identity.Member {
-		return d.memberLost(damage)
-	}
-	if damage != nil {
-		if err := d.close(); err != nil && !errors.Is(err, boltfile.ErrTorn) {
-			return err
-		}
-		if err := d.setLogAside(damage); err != nil {
-			return err
-		}
-		if err := d.openBolt(); err != nil {
-			return err
-		}
-	}
-	return d.fitLogToSnapshot(known)
+	return nil, d.openBolt()
 }
 
 func (d *disk) openBolt() error {
@@ -88,65 +63,108 @@ func (d *disk) openBolt() error {
 		return d.inUse(err)
 	}
 	d.size = newLogSize()
-	d.bolt = &store{bolt: bolt, file: file, tail: &logTail{path: d.path(tailFileName), bolt: bolt}, fail: d.fail, health: &d.health, room: boltfile.NewReserve(file, logRoom)}
+	checked := &checkedBolt{BoltStore: bolt}
+	tail := &logTail{self: raft.ServerID(d.identity.ID), bolt: checked}
+	d.bolt = &store{bolt: checked, file: file, tail: tail, fail: d.fail, health: &d.health, room: boltfile.NewReserve(file, logRoom)}
 	return nil
 }
 
-// setLogAside renames a damaged log. The new generation is on disk before that: if this
-// process ends in between, no epoch comes twice all the same.
-func (d *disk) setLogAside(damage error) error {
-	if err := d.raiseGeneration(); err != nil {
+// beginLog leaves both files of the log open and sound, with the newest snapshot and the entries that follow it.
+func (d *disk) beginLog(s *logSurvey) error {
+	footer := s.nextFooter(d.identity)
+	store := d.storeTail
+	if !s.canGoOnInPlace() {
+		store = d.rebuildBolt
+	}
+	if err := store(s, footer.Term); err != nil {
 		return err
 	}
-	to, err := boltfile.SetAside(d.path(logFile))
-	if err != nil {
-		return err
-	}
-	d.setAside(d.path(logFile), to, damage)
-	return nil
-}
-
-// fitLogToSnapshot makes the log begin where the newest snapshot ends.
-func (d *disk) fitLogToSnapshot(known bool) error {
-	empty, err := d.logIsEmpty()
-	if err != nil {
-		return err
-	}
-	if empty && d.identity.Member {
-		return d.memberLost(errors.New("the log is empty"))
-	}
-	if empty && (known || d.newest != nil) {
-		if err := d.raiseGeneration(); err != nil {
+	d.bolt.startTerm = footer.Term
+	if s.tailDamage != nil {
+		if err := d.setFileAside(tailFileName, s.tailDamage); err != nil {
 			return err
 		}
 	}
-	if d.newest == nil {
-		return nil
+	if s.footer == nil || s.tailDamage != nil {
+		if err := createTailFile(d.path(tailFileName), footer); err != nil {
+			return err
+		}
 	}
-	if empty {
-		// The terms of new entries must not be lower than the snapshot's.
-		return d.bolt.bolt.SetUint64([]byte(currentTerm), d.newest.Term)
-	}
-	return d.dropCovered()
-}
-
-// dropCovered removes a log that ends before the snapshot does: what Raft appends
-// would leave a hole.
-func (d *disk) dropCovered() error {
-	first, last, err := d.bounds()
-	if err != nil || last == 0 || last >= d.newest.Index {
+	if err := d.bolt.tail.open(d.path(tailFileName), footer); err != nil {
 		return err
 	}
-	return d.bolt.bolt.DeleteRange(first, last)
+	return d.change(func(id *identity) { id.Format, id.Ahead = diskFormat, false })
 }
 
-func (d *disk) logIsEmpty() (bool, error) {
-	term, err := d.bolt.GetUint64([]byte(currentTerm))
-	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
-		return false, err
+// storeTail moves the entries in the tail of a process that has died to bolt.
+func (d *disk) storeTail(s *logSurvey, term uint64) error {
+	if len(s.tail.entries) > 0 {
+		if err := d.bolt.bolt.StoreLogs(s.tail.entries); err != nil {
+			return err
+		}
 	}
-	_, last, err := d.bounds()
-	return term == 0 && last == 0, err
+	for _, l := range s.tail.entries {
+		d.size.add(l)
+	}
+	if term == s.boltTerm {
+		return nil
+	}
+	return d.bolt.bolt.SetUint64([]byte(currentTerm), term)
+}
+
+// rebuildBolt replaces bolt's file by one that has the entries which follow the newest snapshot without a gap.
+func (d *disk) rebuildBolt(s *logSurvey, term uint64) error {
+	path, entries := d.path(logFile), s.unbroken()
+	next := path + ".next"
+	if err := writeBolt(next, entries, term); err != nil {
+		return err
+	}
+	if err := d.close(); err != nil && !errors.Is(err, boltfile.ErrTorn) {
+		return err
+	}
+	if s.boltDamage != nil {
+		if err := d.setFileAside(logFile, s.boltDamage); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(os.Rename(next, path), files.SyncDir(d.dir)); err != nil {
+		return err
+	}
+	if err := d.openBolt(); err != nil {
+		return err
+	}
+	for _, l := range entries {
+		d.size.add(l)
+	}
+	return nil
+}
+
+func writeBolt(path string, entries []*raft.Log, term uint64) error {
+	if err := os.RemoveAll(path); err != nil {
+		return err
+	}
+	file, err := raftboltdb.New(raftboltdb.Options{Path: path, NoSync: true, MsgpackUseNewTimeFormat: true})
+	if err != nil {
+		return err
+	}
+	bolt := &checkedBolt{BoltStore: file}
+	return errors.Join(
+		bolt.StoreLogs(entries), bolt.SetUint64([]byte(currentTerm), term), bolt.SetUint64([]byte(tailMarkKey), closedMark),
+		bolt.Sync(), bolt.Close(),
+	)
+}
+
+// setFileAside renames a damaged file, if it's there.
+func (d *disk) setFileAside(name string, damage error) error {
+	to, err := boltfile.SetAside(d.path(name))
+	if errors.Is(err, os.ErrNotExist) {
+		d.log.Error("file of the registry is missing", "file", d.path(name))
+		return nil
+	}
+	if err == nil {
+		d.setAside(d.path(name), to, damage)
+	}
+	return err
 }
 
 func (d *disk) bounds() (first, last uint64, err error) {
@@ -155,63 +173,6 @@ func (d *disk) bounds() (first, last uint64, err error) {
 	}
 	last, err = d.bolt.LastIndex()
 	return first, last, err
-}
-
-// checkLog reads the whole log, which is short, and says what is wrong with it. Raft would
-// find a hole on a goroutine of its own, and panic. With 10,000 sessions that takes 30 ms.
-//
-// A hole that the newest snapshot covers is no damage: earlier versions left such a hole when a node
-// was sent a snapshot. The log begins after the snapshot then.
-func (d *disk) checkLog() error {
-	return d.bolt.guarded(func() error {
-		first, last, err := d.bounds()
-		if err != nil {
-			return err
-		}
-		if last == 0 {
-			return d.checkEmpty()
-		}
-		if first > d.snapshotIndex()+1 {
-			return fmt.Errorf("the log begins at entry %d, and the newest snapshot ends at %d", first, d.snapshotIndex())
-		}
-		for i := first; i <= last; i++ {
-			var entry raft.Log
-			err := d.bolt.bolt.GetLog(i, &entry)
-			if errors.Is(err, raft.ErrLogNotFound) && i <= d.snapshotIndex() {
-				if err := d.bolt.bolt.DeleteRange(first, d.snapshotIndex()); err != nil {
-					return err
-				}
-				first = d.snapshotIndex() + 1
-				i = d.snapshotIndex() // the loop goes on at first
-				continue
-			}
-			if err != nil {
-				return fmt.Errorf("entry %d of %d to %d: %w", i, first, last, err)
-			}
-			if entry.Index != i {
-				return fmt.Errorf("entry %d of the log calls itself %d", i, entry.Index)
-			}
-			d.size.add(&entry)
-		}
-		return nil
-	})
-}
-
-// checkEmpty refuses a log that has a term and nothing else: its node ended in the middle
-// of its first start.
-func (d *disk) checkEmpty() error {
-	empty, err := d.logIsEmpty()
-	if err == nil && !empty && d.newest == nil {
-		err = errors.New("the log has a term, and neither an entry nor a snapshot")
-	}
-	return err
-}
-
-func (d *disk) snapshotIndex() uint64 {
-	if d.newest == nil {
-		return 0
-	}
-	return d.newest.Index
 }
 
 func (d *disk) inUse(err error) error {

@@ -12,12 +12,16 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// RecoverTail lets the tests of damage edit a whole log in bolt.
-func RecoverTail(dir string, bolt *raftboltdb.BoltStore) error {
-	return (&logTail{path: filepath.Join(dir, tailFileName), bolt: bolt}).recover()
+// EditLog lets the tests of damage edit a whole log in bolt, behind the back of the tail's footer.
+func EditLog(dir string, edit func(log raft.LogStore, first, last uint64) error) error {
+	d, err := openDisk(dir, hclog.NewNullLogger(), func(error) {})
+	if err != nil {
+		return err
+	}
+	first, last, err := d.bounds()
+	return errors.Join(err, edit(d.bolt.bolt, first, last), d.close())
 }
 
 // tailRig is a log with a tail, and what it should hold from index 1 on.
@@ -64,6 +68,11 @@ func (r *tailRig) add(texts ...string) {
 // crash goes on with a copy of the files as they are now, which change may spoil.
 func (r *tailRig) crash(change func(tail []byte) []byte) {
 	r.Helper()
+	r.open(r.leftByCrash(change))
+}
+
+func (r *tailRig) leftByCrash(change func(tail []byte) []byte) string {
+	r.Helper()
 	dir := r.TempDir()
 	r.must(os.CopyFS(dir, os.DirFS(r.disk.dir)))
 	r.must(r.disk.close())
@@ -71,7 +80,7 @@ func (r *tailRig) crash(change func(tail []byte) []byte) {
 		content, err := os.ReadFile(path)
 		r.must(errors.Join(err, os.WriteFile(path, change(content), 0o600)))
 	}
-	r.open(dir)
+	return dir
 }
 
 func (r *tailRig) check() {
@@ -110,15 +119,13 @@ func TestLogWithATailKeepsWhatItHasAcknowledgedAndNoMore(t *testing.T) {
 	}
 }
 
-func TestLogThatHasEndedInGoodOrderHasNoTail(t *testing.T) {
+func TestLogThatHasEndedInGoodOrderNeedsNoTail(t *testing.T) {
 	t.Parallel()
 	r := newTailRig(t)
 	r.add("one", "two")
 	dir := r.disk.dir
 	r.must(r.disk.close())
-	if _, err := os.Stat(filepath.Join(dir, tailFileName)); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("the tail's file gives %v", err)
-	}
+	r.must(os.Remove(filepath.Join(dir, tailFileName)))
 	r.open(dir)
 	r.check()
 }
@@ -127,41 +134,67 @@ func spoiled(text string) func([]byte) []byte {
 	return func(tail []byte) []byte { return bytes.Replace(tail, []byte(text), make([]byte, len(text)), 1) }
 }
 
-func TestTornLastAppendOfATailIsLeftOut(t *testing.T) {
-	t.Parallel()
-	r := newTailRig(t)
-	r.add("answered")
-	r.add("torn", "whole, but of the same append")
-	r.crash(spoiled("torn"))
-	r.want = r.want[:1]
-	r.check()
+// zeroedFrom zeroes the block of the tail that begins at a text.
+func zeroedFrom(text string) func([]byte) []byte {
+	return func(tail []byte) []byte {
+		clear(tail[bytes.Index(tail, []byte(text)):][:4096])
+		return tail
+	}
 }
 
-func TestDamagedTailCountsAsALostLog(t *testing.T) {
+func TestTailTellsATornAppendFromAGreaterLoss(t *testing.T) {
 	t.Parallel()
-	for name, change := range map[string]func([]byte) []byte{
-		"in the middle": spoiled("second"), "cut short": func(tail []byte) []byte { return tail[:100] },
+	for name, c := range map[string]struct {
+		change func([]byte) []byte
+		want   logLoss
+		sound  int
+	}{
+		"unused bytes":     {func(tail []byte) []byte { tail[tailRoom-1]++; return tail }, lostNothing, 4},
+		"last record":      {spoiled("third"), lostLastAppend, 2},
+		"middle record":    {spoiled("second"), lostMore, 3},
+		"last two records": {zeroedFrom("second"), lostMore, 1},
+		"footer":           {spoiled(footerMagic), lostMore, 4},
+		"cut":              {func(tail []byte) []byte { return tail[:tailSize/2] }, lostMore, 4},
+		"blank":            {func([]byte) []byte { return make([]byte, tailSize) }, lostMore, 0},
 	} {
 		r := newTailRig(t)
-		for _, text := range []string{"first", "second", "third"} {
-			r.add(text)
-		}
-		r.crash(change)
-		if len(r.disk.aside) != 1 || !r.disk.raised {
-			t.Errorf("%s: set aside are %v, and the generation was raised: %t", name, r.disk.aside, r.disk.raised)
+		r.add("first")
+		r.add("second")
+		r.add("third", "of the same append")
+		d := newDisk(r.leftByCrash(c.change), hclog.NewNullLogger(), nil)
+		r.must(d.openIdentity())
+		r.must(d.openBolt())
+		s, err := d.surveyLog(nil)
+		r.must(errors.Join(err, d.close()))
+		if s.loss() != c.want || len(s.entries) != c.sound {
+			t.Errorf("%s: lost %q with %d sound entries, want %q with %d", name, s.loss(), len(s.entries), c.want, c.sound)
 		}
 	}
 }
 
-func TestBoltTakesTheEntriesThatTheTailsFileRefuses(t *testing.T) {
+func TestAppendThatTheTailsFileRefusesIsVoid(t *testing.T) {
 	t.Parallel()
 	r := newTailRig(t)
 	r.add("before")
 	r.must(r.disk.bolt.tail.file.file.Close())
-	r.add("after")
-	r.check()
+	if err := r.disk.bolt.tail.append([]*raft.Log{{Index: 2, Term: 1}}); err == nil {
+		t.Error("an append has succeeded that no footer counts")
+	}
 	dir := r.TempDir()
 	r.must(os.CopyFS(dir, os.DirFS(r.disk.dir)))
 	r.open(dir)
 	r.check()
+}
+
+func TestNodeNeverVotesInTheTermOfItsStart(t *testing.T) {
+	t.Parallel()
+	r := newTailRig(t)
+	r.add("one")
+	r.must(r.disk.bolt.SetUint64([]byte(currentTerm), 7))
+	r.crash(nil)
+	term, err1 := r.disk.bolt.GetUint64([]byte(lastVoteTerm))
+	candidate, err2 := r.disk.bolt.Get([]byte(lastVoteCandidate))
+	if err := errors.Join(err1, err2); err != nil || term != 7 || candidate == nil {
+		t.Errorf("the last vote is for %q in term %d (%v)", candidate, term, err)
+	}
 }

@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"sync"
 	"testing"
 	"time"
@@ -380,17 +382,14 @@ func TestNodeThatJoinsLateGetsASnapshot(t *testing.T) {
 
 func TestNodeWithoutItsLogDoesNotVoteAgain(t *testing.T) {
 	t.Parallel()
-	d := &disk{dir: t.TempDir(), log: logger(t)}
-	if d.log == nil {
-		d.log = Config{}.withDefaults().Logger
-	}
-	if _, err := d.openIdentity(); err != nil {
+	d, err := openDisk(t.TempDir(), Config{}.withDefaults().Logger, func(error) {})
+	if err != nil {
 		t.Fatal(err)
 	}
-	if err := d.recordCluster("c1", true); err != nil {
+	if err := errors.Join(d.recordCluster("c1", true), d.close(), os.Remove(d.path(logFile)), os.Remove(d.path(tailFileName))); err != nil {
 		t.Fatal(err)
 	}
-	_, err := openDisk(d.dir, d.log, func(error) {})
+	_, err = openDisk(d.dir, d.log, func(error) {})
 	if err == nil {
 		t.Fatal("a member began with an empty log")
 	}

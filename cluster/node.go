@@ -28,6 +28,7 @@ type Node struct {
 	id         string
 	machine    *fsm.Machine
 	proposer   *proposer
+	abstention *abstention
 	groups     entryGroups
 	claims     *claimRegistry
 	raft       *raft.Raft
@@ -35,7 +36,7 @@ type Node struct {
 	membership *membership // nil: no other node can reach this one
 	began      uint64      // how many entries were applied before Open returned
 
-	telling    sync.WaitGroup // tellOverrides, watchDisk, claims.run and tokenAges.run
+	telling    sync.WaitGroup // tellOverrides, watchDisk, limitAbstention, claims.run and tokenAges.run
 	compacting sync.WaitGroup // compactLog; Raft's shutdown ends a snapshot under way
 
 	tokenAges *tokenAges    // nil: this host is no node of several
@@ -52,9 +53,8 @@ var _ registry.Registry = (*Node)(nil)
 // up: what was acknowledged before is there, and writes are taken. It blocks until then; ctx bounds
 // that. The node lives until [Node.Close], or until it can't go on: see [Node.Done].
 //
-// A damaged file is set aside, and [Node.SetAside] and the log say which: then the
-// registry has what its newest good snapshot holds, or nothing, and all its epochs
-// are greater than any before.
+// A damaged file is set aside, and [Node.SetAside] and the log say which. A node gets lost entries from the other
+// voters. A sole voter starts after a bad last append; if it has lost more, Open fails until [Recover] has run.
 //
 // With Config.Background a node of several doesn't wait: see [Node.Ready].
 //
@@ -83,6 +83,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, openError(cfg.Dir, err)
 	}
 	n.id = n.disk.identity.ID
+	n.abstention = newAbstention(n.disk.identity.Owed)
 	n.disk.watchdog = newDiskWatchdog(&sizedLog{&cachedLog{logStore: n.disk.logs}, n.disk.size}, log, pace.scale(diskWait))
 	n.disk.watchdog.health = &n.disk.health
 	if cfg.Transport != nil {
@@ -106,6 +107,9 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	if cfg.OnOverrides != nil {
 		n.telling.Go(func() { n.tellOverrides(n.ready, overridden) })
+	}
+	if n.disk.currentIdentity().Owed.MayBeTorn {
+		n.telling.Go(n.limitAbstention)
 	}
 	if n.tokenAges != nil {
 		n.telling.Go(func() { n.tokenAges.run(n.ready, n.ending, n.machine.Tokens) })
@@ -148,8 +152,8 @@ func (n *Node) ID() string { return n.id }
 // SetAside says which damaged files Open set aside, and why, one sentence each.
 func (n *Node) SetAside() []string { return slices.Clone(n.disk.aside) }
 
-// HasLostLog reports whether Open found the log damaged or missing, so that the registry may lack its last writes.
-func (n *Node) HasLostLog() bool { return n.disk.raised }
+// HasLostLog reports whether this is the first start since [Recover] has accepted a loss in the log.
+func (n *Node) HasLostLog() bool { return n.disk.loss == lostMore }
 
 // Done is closed when the node has ended: its files are closed, its goroutines
 // gone, and everything it's asked fails.

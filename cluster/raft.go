@@ -27,6 +27,9 @@ func (n *Node) raftConfig() *raft.Config {
 	c.LocalID = raft.ServerID(n.ID())
 	c.HeartbeatTimeout = n.timing.scale(heartbeat)
 	c.ElectionTimeout = n.timing.scale(heartbeat)
+	if n.abstention.isActive() {
+		c.HeartbeatTimeout, c.ElectionTimeout = neverStand, neverStand
+	}
 	c.LeaderLeaseTimeout = n.timing.scale(leaderLease)
 	c.CommitTimeout = 25 * time.Millisecond
 	c.SnapshotInterval = 30 * time.Second
@@ -63,7 +66,7 @@ func (n *Node) openTransport() raft.ServerAddress {
 		n.trans = alone
 		return address
 	}
-	n.trans = newGuardedTransport(n.raftTransport(n.membership.addresses), n.membership.cluster, n.disk.watchdog.hangs, n.timing)
+	n.trans = newGuardedTransport(n.raftTransport(n.membership.addresses), n.membership.cluster, n.disk.watchdog.hangs, n.abstention, n.timing)
 	return n.trans.LocalAddr()
 }
 
@@ -98,9 +101,20 @@ func (n *Node) newRaft() error {
 // registers its start for that. A sole node becomes the leader, and has applied its whole log when an
 // entry of this term is applied.
 func (n *Node) catchUp(ctx context.Context) error {
+	catchUp := n.catchUpAlone
 	if n.membership != nil {
-		return n.membership.catchUp(ctx)
+		catchUp = n.membership.catchUp
 	}
+	if err := catchUp(ctx); err != nil {
+		return err
+	}
+	if err := n.endAbstention(); err != nil {
+		return err
+	}
+	return n.disk.change(func(id *identity) { id.Loss, id.Owed = lostNothing, owedEntries{} })
+}
+
+func (n *Node) catchUpAlone(ctx context.Context) error {
 	if err := n.checkMembers(); err != nil {
 		return err
 	}
@@ -139,7 +153,7 @@ func (n *Node) checkMembers() error {
 		return err
 	}
 	servers := future.Configuration().Servers
-	if len(servers) == 1 && servers[0].ID == raft.ServerID(n.ID()) {
+	if n.isSoleMember() {
 		return nil
 	}
 	e := errdefs.New(errdefs.WrongCluster, "the registry in %s isn't that of node %s alone: %+v", n.cfg.Dir, n.ID(), servers)

@@ -34,11 +34,14 @@ type Recovered struct {
 // this node's log. They may still be a majority to each other, and serve the same sessions:
 // so they must not come back. All epochs are greater than any before.
 //
+// Recover also accepts the loss in a damaged log, for which [Open] has refused to start: the node keeps all that
+// is sound. A host that never had other nodes keeps its cluster's id.
+//
 // A session's checkpoint may not be its last one afterwards. The session isn't told of that loss if this node had
 // never learned that the session uses its memory.
 //
 // Errors: invalid_arguments where there is no node; conflict when it runs, or is the only
-// member already; those of [Open] for damaged files, which a backup is for.
+// member already and has lost nothing; those of [Open].
 func Recover(dir string) (r Recovered, err error) {
 	_, known, err := readIdentity(dir)
 	if err != nil {
@@ -48,7 +51,8 @@ func Recover(dir string) (r Recovered, err error) {
 		return r, errdefs.New(errdefs.InvalidArguments, "there's no node in %s", dir)
 	}
 	failed := func(cause error) { err = cause }
-	d, err := openDisk(dir, hclog.NewNullLogger(), failed)
+	d := newDisk(dir, hclog.NewNullLogger(), failed)
+	err = d.open(d.acceptLoss)
 	if err != nil {
 		return r, openError(dir, err)
 	}
@@ -72,13 +76,17 @@ func Recover(dir string) (r Recovered, err error) {
 // second try completes the recovery.
 func (d *disk) leaveOthers() (Recovered, error) {
 	was := d.identity
+	if d.loss == lostMore && !was.Member {
+		return d.reportAlone()
+	}
 	cfg := (&Node{id: was.ID, log: d.log, timing: timing{TimingLAN, 1}}).raftConfig()
-	address, trans := raft.NewInmemTransport(raft.ServerAddress(was.ID))
+	_, trans := raft.NewInmemTransport(raft.ServerAddress(was.ID))
 	servers, err := raft.GetConfiguration(cfg, fsm.New(replicated.LatestRules, func(error) {}), d.logs, d.logs, d.snapshots, trans)
 	if err != nil {
 		return Recovered{}, err
 	}
-	if len(servers.Servers) == 1 && string(servers.Servers[0].ID) == was.ID {
+	isWhole := d.loss != lostMore && !was.Owed.isSet() // A damaged log may lack the other nodes.
+	if isWhole && len(servers.Servers) == 1 && string(servers.Servers[0].ID) == was.ID {
 		e := errdefs.New(errdefs.Conflict, "node %s is the only member of its cluster already", was.ID)
 		e.Hint = "start it"
 		return Recovered{}, e
@@ -91,11 +99,19 @@ func (d *disk) leaveOthers() (Recovered, error) {
 		return Recovered{}, err
 	}
 	survivor := &recoveryMachine{Machine: fsm.New(replicated.LatestRules, func(error) {}), id: d.identity}
-	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: cfg.LocalID, Address: address}}}
-	if err := raft.RecoverCluster(cfg, survivor, d.logs, d.logs, d.snapshots, trans, alone); err != nil {
+	if err := raft.RecoverCluster(cfg, survivor, d.logs, d.logs, d.snapshots, trans, aloneConfiguration(was.ID)); err != nil {
 		return Recovered{}, err
 	}
-	return survivor.report(was), nil
+	return survivor.report(was), d.change(func(id *identity) { id.Owed = owedEntries{} })
+}
+
+// reportAlone describes the registry of a host without other nodes, whose loss was accepted.
+func (d *disk) reportAlone() (Recovered, error) {
+	s, err := d.loadSnapshot(d.newest.ID)
+	if err != nil {
+		return Recovered{}, err
+	}
+	return Recovered{Node: d.identity.ID, Cluster: s.Cluster(), From: s.Cluster(), Generation: s.Generation(), Sessions: s.Sessions()}, nil
 }
 
 // recoveryMachine is a state machine whose snapshot says that only one node is left. The

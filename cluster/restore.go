@@ -84,13 +84,17 @@ func RestoreWith(former, dir string, backup io.Reader, past uint64, store checkp
 		return Restored{}, err
 	}
 	defer memory.release()
-	id := identity{ID: was.ID, Generation: max(s.Generation(), past) + 1, Cluster: newUUID()}
+	id := identity{ID: was.ID, Generation: max(s.Generation(), past) + 1, Cluster: newUUID(), Ahead: true}
 	lacking := beginAnew(s, id, memory)
 	write := func(to string) error {
-		if err := writeRestored(to, s, id); err != nil || !memory.isInBackup {
+		if err := writeRestored(to, s, id); err != nil {
 			return err
 		}
-		return beginLog(to)
+		d, err := openDisk(to, hclog.NewNullLogger(), func(error) {}) // It begins a log without entries.
+		if err != nil {
+			return err
+		}
+		return d.close()
 	}
 	if err := writeAtomically(dir, write); err != nil {
 		return Restored{}, openError(dir, err)
@@ -129,26 +133,11 @@ func writeRestored(dir string, s *fsm.Snapshot, id identity) error {
 	if err != nil {
 		return err
 	}
-	address, trans := raft.NewInmemTransport(raft.ServerAddress(id.ID))
-	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(id.ID), Address: address}}}
-	sink, err := snapshots.Create(raft.SnapshotVersionMax, s.Index(), restoredTerm, alone, 1, trans)
-	if err != nil {
-		return err
-	}
-	if err := s.Persist(sink); err != nil {
+	meta := raft.SnapshotMeta{Index: s.Index(), Term: restoredTerm, Configuration: aloneConfiguration(id.ID), ConfigurationIndex: 1}
+	if _, err := (summedSnapshots{snapshots, filepath.Join(dir, snapshotsDir)}).write(s, meta); err != nil {
 		return err
 	}
 	return id.write(dir)
-}
-
-// beginLog makes a log without entries beside a restored snapshot. A node that finds no log takes its last
-// writes for lost, and would tell each session that its checkpoint may lack calls.
-func beginLog(dir string) error {
-	d := &disk{dir: dir}
-	if err := d.openBolt(); err != nil {
-		return err
-	}
-	return errors.Join(d.bolt.bolt.SetUint64([]byte(currentTerm), restoredTerm), d.close(), files.SyncDir(dir))
 }
 
 // writeAtomically has a directory written beside its place, and moves it there.

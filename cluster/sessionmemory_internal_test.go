@@ -172,12 +172,26 @@ func TestRecordsAreDoubtedOnlyAfterALostLog(t *testing.T) {
 				r.closeAll()
 				start(r)
 				r.wantMemory("n1", "a", sleeping())
+				r.open("n1", "plain")
 				r.closeAll()
 				if err := os.Truncate(filepath.Join(r.nodes["n1"].dir, logFile), 512); err != nil {
 					r.Fatal(err)
 				}
+				start(r) // The snapshot had all entries.
+				r.wantMemory("n1", "a", sleeping())
+				r.open("n1", "late")
+				dir := copyOfDir(r.T, r.nodes["n1"].dir)
+				r.closeAll()
+				r.nodes["n1"].dir = dir
+				if err := os.Truncate(filepath.Join(r.nodes["n1"].dir, tailFileName), tailSize/2); err != nil {
+					r.Fatal(err)
+				}
+				if _, err := Recover(r.nodes["n1"].dir); err != nil {
+					r.Fatal(err)
+				}
 				start(r)
 				r.wantMemory("n1", "a", doubtful())
+				r.wantMemory("n1", "plain", checkpoint.Record{Number: 1, Asleep: true, LostUnknown: true})
 			})
 		})
 	}

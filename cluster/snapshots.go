@@ -26,7 +26,10 @@ func (d *disk) openSnapshots() (err error) {
 	if err != nil {
 		return err
 	}
-	d.snapshots = files
+	d.snapshots = summedSnapshots{files, d.path(snapshotsDir)}
+	if err := d.checkSnapshotMetas(); err != nil {
+		return err
+	}
 	list, err := d.snapshots.List()
 	if err != nil {
 		return err
@@ -42,6 +45,26 @@ func (d *disk) openSnapshots() (err error) {
 		}
 		if err := d.setSnapshotAside(meta.ID, err); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// checkSnapshotMetas sets the snapshots aside whose meta.json is damaged. Raft would skip some of them in silence,
+// and trust the others.
+func (d *disk) checkSnapshotMetas() error {
+	entries, err := os.ReadDir(d.path(snapshotsDir))
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if !e.IsDir() {
+			continue
+		}
+		if damage := checkSnapshotMeta(filepath.Join(d.path(snapshotsDir), e.Name())); damage != nil {
+			if err := d.setSnapshotAside(e.Name(), damage); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/snakepit-go/snakepit/internal/boltfile"
 )
@@ -36,7 +36,7 @@ const (
 // a call never returns: runtime.Goexit ends Raft's goroutine. Its deferred functions answer
 // the callers that wait, and nothing after them runs.
 type store struct {
-	bolt    *raftboltdb.BoltStore
+	bolt    *checkedBolt
 	file    *os.File // bolt's own
 	tail    *logTail
 	hasTail func() bool // reports whether entries may go to the tail; set before raft is
@@ -45,6 +45,11 @@ type store struct {
 	ending  <-chan struct{}           // closed when the node is to end
 	raft    atomic.Pointer[raft.Raft] // nil: the node isn't open yet
 	faulted atomic.Bool               // a fault may have left bolt's locks taken
+
+	// The node never votes in the term that it had at its start, so no stored vote has to be trusted. Votes are
+	// still written, for programs of format 1.
+	startTerm uint64
+	candidate atomic.Pointer[[]byte] // of the last vote; nil: there was none since the start
 
 	mu        sync.Mutex // held while the file is written; guards all below
 	room      *boltfile.Reserve
@@ -136,12 +141,7 @@ func (s *store) LastIndex() (last uint64, err error) {
 // DeleteRange implements [raft.LogStore]. Raft copes with its errors, and tries again later.
 // A damaged file ends the node all the same.
 func (s *store) DeleteRange(first, last uint64) error {
-	err := s.write(func() error {
-		if err := s.tail.empty(); err != nil {
-			return err
-		}
-		return s.bolt.DeleteRange(first, last)
-	})
+	err := s.write(func() error { return s.tail.deleteRange(first, last) })
 	if err != nil && !boltfile.Refused(err) {
 		s.fail(diskError("compact", err))
 	}
@@ -151,17 +151,28 @@ func (s *store) DeleteRange(first, last uint64) error {
 // Set implements [raft.StableStore].
 func (s *store) Set(key, value []byte) error {
 	s.mustWrite(func() error { return s.bolt.Set(key, value) })
+	if string(key) == lastVoteCandidate {
+		s.candidate.Store(new(slices.Clone(value)))
+	}
 	return nil
 }
 
 // SetUint64 implements [raft.StableStore].
 func (s *store) SetUint64(key []byte, value uint64) error {
-	s.mustWrite(func() error { return s.bolt.SetUint64(key, value) })
+	s.mustWrite(func() error {
+		if string(key) == currentTerm {
+			return s.tail.setTerm(value)
+		}
+		return s.bolt.SetUint64(key, value)
+	})
 	return nil
 }
 
 // Get implements [raft.StableStore].
 func (s *store) Get(key []byte) (value []byte, err error) {
+	if string(key) == lastVoteCandidate {
+		return *cmp.Or(s.candidate.Load(), new([]byte("nobody"))), nil
+	}
 	err = s.guarded(func() error {
 		value, err = s.bolt.Get(key)
 		return err
@@ -171,6 +182,9 @@ func (s *store) Get(key []byte) (value []byte, err error) {
 
 // GetUint64 implements [raft.StableStore].
 func (s *store) GetUint64(key []byte) (value uint64, err error) {
+	if string(key) == lastVoteTerm && s.candidate.Load() == nil {
+		return s.startTerm, nil
+	}
 	err = s.guarded(func() error {
 		value, err = s.bolt.GetUint64(key)
 		return err
@@ -196,7 +210,7 @@ func (s *store) close() error {
 	defer s.mu.Unlock()
 	return s.guarded(func() error {
 		if s.tail.file != nil && s.settle() == nil {
-			_ = s.tail.remove() // If bolt refuses the entries, the next start finds them in the tail's file.
+			_ = s.tail.restart(closedMark) // If bolt refuses the entries, the next start finds them in the tail's file.
 		}
 		return errors.Join(s.tail.close(), s.bolt.Close())
 	})

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/snakepit-go/snakepit/internal/boltfile"
@@ -44,8 +45,8 @@ func ends(t *testing.T, n *Node) errdefs.Reason {
 func newStore(t *testing.T) (s *store, said *error) {
 	t.Helper()
 	said = new(error)
-	d := &disk{dir: t.TempDir(), fail: func(err error) { *said = err }}
-	if err := d.openBolt(); err != nil {
+	d, err := openDisk(t.TempDir(), hclog.NewNullLogger(), func(err error) { *said = err })
+	if err != nil {
 		t.Fatal(err)
 	}
 	s = d.bolt

@@ -3,11 +3,8 @@ package cluster
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
-	"fmt"
 	"hash/crc32"
 	"os"
-	"path/filepath"
 
 	"github.com/hashicorp/raft"
 	"github.com/vmihailenco/msgpack/v5"
@@ -19,33 +16,28 @@ const (
 	tailFileName = "raft.tail"
 	// tailSize is a quarter of logRoom, so that bolt's reserve takes the entries although its pages are half empty.
 	tailSize = logRoom / 4
+	// tailRoom is the part of the file that takes records. The footer has the last block to itself.
+	tailRoom = tailSize - 4096
 	// A record is the mark, the CRC-32 of the rest, the size of the body, and the body: the entries of one append, in msgpack.
 	tailHeader = 8 + 4 + 4
+	// closedMark is the mark of no record. It says that bolt has all entries.
+	closedMark = 1
 )
 
-// errTailDamaged says that the tail's file lacks entries which were acknowledged.
-var errTailDamaged = errors.New(tailFileName + " is damaged")
-
-// tailFile is a file of a fixed size to which entries are appended by one write and one sync. It's used again and again
-// from its start. Only the records with the present mark count, which is a random number that bolt holds.
+// tailFile is the write-ahead log of bolt: a file of a fixed size, to which entries are appended by one sync. It's used
+// again and again from its start. Only the records with the present mark count, which is a random number.
 type tailFile struct {
-	file *os.File
-	mark uint64
-	end  int // of the records
+	file     *os.File
+	footer   tailFooter // as it was last synced
+	end      int        // of the records
+	isUnsure bool       // a write has failed, so the file needs another mark
 }
 
 // createTailFile writes all blocks of the file, so that the sync of an append has no size or block to record.
-// The new file counts as full, so that it gets a mark first.
-func createTailFile(path string) (*tailFile, error) {
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	_, err = file.Write(make([]byte, tailSize))
-	if err = errors.Join(err, file.Sync(), files.SyncDir(filepath.Dir(path))); err != nil {
-		return nil, errors.Join(err, file.Close(), os.Remove(path))
-	}
-	return &tailFile{file: file, end: tailSize}, nil
+func createTailFile(path string, footer tailFooter) error {
+	content := make([]byte, tailSize)
+	copy(content[tailRoom:], footer.encode())
+	return files.Replace(path, content, files.Options{})
 }
 
 // encodeTailRecord returns a record without its mark and its checksum.
@@ -55,50 +47,62 @@ func encodeTailRecord(logs []*raft.Log) ([]byte, error) {
 	return record.Bytes(), err
 }
 
-func (t *tailFile) hasRoomFor(record []byte) bool { return t.end+len(record) <= tailSize }
+func (t *tailFile) takes(record []byte) bool {
+	return !t.isUnsure && t.footer.Mark != closedMark && t.end+len(record) <= tailRoom
+}
 
-// append returns when the record is durable. After an error, the file needs another mark.
-func (t *tailFile) append(record []byte) error {
-	binary.BigEndian.PutUint64(record, t.mark)
+// append returns when the record of logs is durable.
+func (t *tailFile) append(record []byte, logs []*raft.Log) error {
+	binary.BigEndian.PutUint64(record, t.footer.Mark)
 	binary.BigEndian.PutUint32(record[12:], uint32(len(record)-tailHeader)) //nolint:gosec // it's below tailSize
 	binary.BigEndian.PutUint32(record[8:], crc32.ChecksumIEEE(record[12:]))
-	at := t.end
-	t.end = tailSize
-	if _, err := t.file.WriteAt(record, int64(at)); err != nil {
+	if _, err := t.file.WriteAt(record, int64(t.end)); err != nil {
+		t.isUnsure = true
 		return err
 	}
-	if err := files.SyncData(t.file); err != nil {
+	t.end += len(record)
+	footer := t.footer.endingAt(logs[len(logs)-1])
+	footer.Synced = logs[0].Index - 1
+	return t.sync(footer)
+}
+
+// sync makes the file durable, with a new footer.
+func (t *tailFile) sync(footer tailFooter) error {
+	_, err := t.file.WriteAt(footer.encode(), tailRoom)
+	if err == nil {
+		err = files.SyncData(t.file)
+	}
+	if err != nil {
+		t.isUnsure = true
 		return err
 	}
-	t.end = at + len(record)
+	t.footer = footer
 	return nil
 }
 
-// readTailFile returns the entries of the records with a mark. A power cut may tear the last record, which wasn't
-// acknowledged. A whole record behind a torn one shows damage.
-func readTailFile(path string, mark uint64) (entries []*raft.Log, err error) {
-	rest, err := os.ReadFile(path)
-	if errors.Is(err, os.ErrNotExist) || (err == nil && len(rest) != tailSize) {
-		return nil, fmt.Errorf("%w: it's missing, or cut short", errTailDamaged)
-	}
-	if err != nil {
-		return nil, err
-	}
+// tailRecords is what a tail's file has under one mark.
+type tailRecords struct {
+	entries   []*raft.Log // of all whole records
+	hasGap    bool        // a whole record follows bytes that are none, which a power cut doesn't explain
+	endsBadly bool        // a record that isn't whole follows the last whole one
+}
+
+func readTailRecords(rest []byte, mark uint64) (r tailRecords) {
 	prefix := binary.BigEndian.AppendUint64(nil, mark)
-	for body := tailRecordAt(rest, prefix); body != nil; body = tailRecordAt(rest, prefix) {
-		var logs []*raft.Log
-		if err := msgpack.Unmarshal(body, &logs); err != nil {
-			return nil, fmt.Errorf("%w: %w", errTailDamaged, err)
-		}
-		entries, rest = append(entries, logs...), rest[tailHeader+len(body):]
-	}
+	hasSkipped := false
 	for at := bytes.Index(rest, prefix); at >= 0; at = bytes.Index(rest, prefix) {
-		if tailRecordAt(rest[at:], prefix) != nil {
-			return nil, fmt.Errorf("%w after its first %d entries", errTailDamaged, len(entries))
+		hasSkipped = hasSkipped || at > 0
+		var logs []*raft.Log
+		body := tailRecordAt(rest[at:], prefix)
+		if body == nil || msgpack.Unmarshal(body, &logs) != nil {
+			r.endsBadly = r.endsBadly || !hasSkipped
+			rest, hasSkipped = rest[at+1:], true
+			continue
 		}
-		rest = rest[at+1:]
+		r = tailRecords{entries: append(r.entries, logs...), hasGap: hasSkipped}
+		rest = rest[at+tailHeader+len(body):]
 	}
-	return entries, nil
+	return r
 }
 
 // tailRecordAt returns the body of the record with which b begins, or nil if that isn't whole.

@@ -130,6 +130,16 @@ func (p *place) serve(t *testing.T, adapter string, args ...string) *server {
 // servePools is serve for a host whose pools are in a file.
 func (p *place) servePools(t *testing.T, args ...string) *server {
 	t.Helper()
+	s, err := p.tryServe(t, args...)
+	if err != nil {
+		t.Fatalf("no ready line: %v\n%s", err, s.stderr)
+	}
+	return s
+}
+
+// tryServe is servePools for a host that may refuse to start.
+func (p *place) tryServe(t *testing.T, args ...string) (*server, error) {
+	t.Helper()
 	// The host outlives t.Context, which ends before the clean-up that stops it. Only its start
 	// and its end are limited: parallel subtests may wait long for their turn.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
@@ -150,9 +160,8 @@ func (p *place) servePools(t *testing.T, args ...string) *server {
 	s.ready, err = s.lines.ReadString('\n')
 	if err != nil {
 		s.stop(t, syscall.SIGTERM)
-		t.Fatalf("no ready line: %v\n%s", err, s.stderr)
 	}
-	return s
+	return s, err
 }
 
 // stop ends the host and returns its exit code; again it does nothing.

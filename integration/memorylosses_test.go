@@ -3,6 +3,7 @@
 package integration_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -23,10 +24,11 @@ func TestHostThatLosesItsLogKeepsItsCheckpointsAside(t *testing.T) {
 	h := newPlace(t).diaryHost(t, "pool_size=1", "session_durability=sync")
 	h.session(t, "ann").add(1)
 	h.stop(t, syscall.SIGTERM)
-	before := storedFiles(h.dataDir())
-	if err := os.Truncate(filepath.Join(h.dataDir(), "registry", "raft.db"), 5000); err != nil || len(before) == 0 {
+	before, registry := storedFiles(h.dataDir()), filepath.Join(h.dataDir(), "registry")
+	if err := errors.Join(os.Truncate(filepath.Join(registry, "raft.db"), 5000), os.Remove(filepath.Join(registry, "raft.tail"))); err != nil || len(before) == 0 {
 		t.Fatal(err, before)
 	}
+	h.place.must(t, "cluster", "recover", "--yes", "--data-dir", h.dataDir())
 	h.start(t)
 	for _, file := range before {
 		kept := filepath.Join(h.dataDir(), "memory.torn-1", strings.TrimPrefix(file, filepath.Join(h.dataDir(), "memory")))

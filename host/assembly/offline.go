@@ -75,11 +75,17 @@ func Restore(dataDir string, backup io.Reader, past uint64) (RegistryReport, err
 }
 
 // Recover makes the node of a data directory a cluster of its own. It's for a cluster
-// whose majority is lost for good. Errors: exists when a host has the directory; those
+// whose majority is lost for good, and for a host that doesn't start since its registry is damaged.
+// Errors: exists when a host has the directory; those
 // of cluster.Recover.
 func Recover(dataDir string) (RegistryReport, error) {
 	r := RegistryReport{DataDir: dataDir}
 	err := datadir.WithRegistry(dataDir, func(registry string) error {
+		if datadir.CheckRegistry(dataDir) != nil { // Nothing is left of the registry, so the next host begins a new one.
+			id, err := cluster.NodeID(registry)
+			r.Node, r.Gone = id, []string{}
+			return err
+		}
 		made, err := cluster.Recover(registry)
 		r.Node, r.Cluster, r.From, r.Generation, r.Sessions = made.Node, made.Cluster, made.From, made.Generation, made.Sessions
 		r.Gone = append([]string{}, made.Gone...)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/node"
 	"github.com/snakepit-go/snakepit/host/internal/doors/inprocess"
 	"github.com/snakepit-go/snakepit/internal/crashes"
@@ -92,6 +93,9 @@ func (h *Host) openRegistry(ctx context.Context) (err error) {
 	if h.dirs.Data() == "" {
 		h.memory.local = registry.NewLocal(h.set.host.MaxSessions)
 		return nil
+	}
+	if err := datadir.CheckRegistry(h.dirs.Data()); err != nil {
+		return err
 	}
 	h.registry, err = cluster.Open(ctx, cluster.Config{
 		Dir: h.dirs.Registry(), Node: h.set.host.Node, MaxSessions: h.set.host.MaxSessions, Logger: h.logger,

@@ -23,6 +23,9 @@ func (h *Host) warnings(isWhole bool) []string {
 	if notice := h.stopNotice(); notice != "" {
 		all = append(all, notice)
 	}
+	if warning := h.damageWarning(); warning != "" {
+		all = append(all, warning)
+	}
 	all = append(all, h.backups.Load().warnings()...)
 	for _, p := range h.Status().Pools {
 		if time.Now().Before(p.Breaker.RetryAt) {
@@ -43,9 +46,17 @@ func (h *Host) warnings(isWhole bool) []string {
 func (h *Host) clusterReports() []members.Warning {
 	all := []members.Warning{
 		{Kind: "backup", Text: h.backups.Load().bucketWarning(), Hint: "calls go on, and the nodes keep trying; `snakepit manual backup` has the causes"},
+		{Kind: "registry_damaged", Text: h.damageWarning(), Hint: "check that node's disk; the warning ends with its next start"},
 		{Kind: "memory_stranded", Text: h.stranded.warning(), Hint: "roll back, or deploy code that converts the memory in on_memory_migrate"},
 	}
 	return slices.DeleteFunc(all, func(w members.Warning) bool { return w.Text == "" })
+}
+
+func (h *Host) damageWarning() string {
+	if h.registry == nil {
+		return ""
+	}
+	return h.registry.DamageWarning()
 }
 
 func diskWarnings(dataDir string, registry *cluster.Node) []string {

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/encoding/protodelim"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -75,6 +76,18 @@ func (s *Snapshot) ReplaceSession(id driver.SessionID, row *Session) {
 // BeginAnew makes the snapshot the registry of a new cluster without nodes.
 func (s *Snapshot) BeginAnew(cluster string, generation uint64) {
 	s.state.beginAnew(cluster, generation)
+}
+
+// NoteLostWrites begins a generation of a registry that may lack its last writes. Any session may have stored
+// something in them, also for the first time, so each session is told.
+func (s *Snapshot) NoteLostWrites(generation uint64) {
+	s.state.generation = generation
+	for _, row := range s.state.sessions {
+		if row.Memory == nil {
+			s.state.putMemory(row, &checkpoint.Record{Number: 1, Asleep: true})
+		}
+	}
+	s.state.noteLostWrites()
 }
 
 // KeepOnly makes the snapshot the registry of a new cluster whose other nodes have left, and gives

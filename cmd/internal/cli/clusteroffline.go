@@ -68,7 +68,7 @@ func (p *program) clusterRecoverCommand() *cobra.Command {
 	var yes bool
 	cmd := p.command(&cobra.Command{
 		Use:   "recover --yes",
-		Short: "Continue with one node after the majority was lost for good",
+		Short: "Continue with what one node has, after damage or a lost majority",
 		Long: `Turn the registry of a stopped host into a cluster of one node, after a majority of the nodes was
 lost for good. Writes that this node hasn't received are lost. Without --yes nothing is changed.
 
@@ -80,13 +80,17 @@ lost for good. Writes that this node hasn't received are lost. Without --yes not
   4. Let the other nodes join with empty data directories: snakepit cluster token.
 
 The cluster gets a new id, and counts the other nodes as having left. It refuses them if they come
-back with their old data. New fencing tokens are greater than all that this node knows of.`,
+back with their old data. New fencing tokens are greater than all that this node knows of.
+
+The command also accepts the loss in a damaged registry, if the host refuses to start and its error
+names this command. The host keeps all that is sound, and take_loss() tells each session. Sessions of
+which nothing is left begin empty. The damaged files are renamed and not deleted.`,
 		Example: `  snakepit cluster recover --data-dir /var/lib/snakepit
   snakepit cluster recover --data-dir /var/lib/snakepit --yes`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, func(context.Context, []string) error { return p.clusterRecover(yes) })
-	cmd.Flags().BoolVar(&yes, "yes", false, "confirm that the other nodes are off and stay off")
+	cmd.Flags().BoolVar(&yes, "yes", false, "accept the loss, and confirm that any other nodes are off and stay off")
 	return cmd
 }
 
@@ -97,7 +101,7 @@ func (p *program) clusterRecover(yes bool) error {
 	}
 	if !yes {
 		return output.Usagef("this turns the registry in %s into a cluster of one node, and gives up all other nodes for good.\n"+
-			"Writes that this node hasn't received are lost. If another node came back, there would be two\n"+
+			"Writes that this node hasn't received, or has only in damaged files, are lost. If another node came back, there would be two\n"+
 			"clusters with the same sessions. If the others are off and stay off, say --yes. `snakepit cluster recover --help` has the steps.", output.Clean(dir))
 	}
 	r, err := p.offline.Recover(dir)
