@@ -114,7 +114,7 @@ func TestJobsOfTheLastReleaseOutliveItsUpgradeNodeByNode(t *testing.T) {
 	}}, b.errands, rand.New(rand.NewPCG(jobSeed(), 0)))
 	stopFeeding()
 	b.awaitProgress()
-	if format := s.postgres.query("SELECT format FROM snakepit.store"); format != "2" && format != "3" { // 3 once a worker of this SDK has run a job
+	if format := s.postgres.query("SELECT format FROM snakepit_jobs.store"); format != "2" && format != "3" { // 3 once a worker of this SDK has run a job
 		t.Errorf("the store has format %s", format)
 	}
 	t.Log(b.reportPauses(upgrade.began, time.Now()))
