@@ -34,10 +34,10 @@ const (
 type repair struct {
 	s *Store
 
-	visiting slots                     // capacity 1: held while a round visits checkpoints
-	trouble  atomic.Pointer[error]     // why the last visit of some checkpoint has failed; nil: none has
-	starts   atomic.Uint64             // counts the starts of nodes that observe has seen, with this node's
-	copiedAt atomic.Pointer[time.Time] // the start of the last round that has given a checkpoint all its missing copies
+	visiting slots                 // capacity 1: held while a round visits checkpoints
+	trouble  atomic.Pointer[error] // why the last visit of some checkpoint has failed; nil: none has
+	starts   atomic.Uint64         // counts the starts of nodes that observe has seen, with this node's
+	copied   atomic.Uint64         // counts the visits that have made copies
 
 	nodes  map[string]nodeHistory
 	visits map[hash]*visit
@@ -54,7 +54,7 @@ type visit struct {
 	failingSince time.Time // zero: the last visit has found or made all copies
 	isShort      bool      // too few nodes have answered that they have it
 	err          error     // of the last visit
-	failedAt     time.Time // the start of the round of that visit
+	copiedBefore uint64    // repair.copied when that visit failed
 }
 
 func newRepair(s *Store) *repair { return &repair{s: s, visiting: make(slots, 1)} }
@@ -160,20 +160,14 @@ func (r *repair) publish(groups []group, view clusterView) {
 			if len(live) < view.wanted() || v.isShort {
 				short++
 			}
-			if len(live) > 0 && !view.isSettled(live) && !r.hasCopiedSince(v.failedAt) {
+			// An error from before the latest copy may have passed: its checkpoint waits behind all others that lack one.
+			if len(live) > 0 && !view.isSettled(live) && v.copiedBefore == r.copied.Load() {
 				trouble = cmp.Or(trouble, v.err)
 			}
 		}
 	}
 	r.s.unreplicated.Store(short)
 	r.trouble.Store(&trouble)
-}
-
-// hasCopiedSince reports whether a later round has made copies. An error from before that may have passed: its
-// checkpoint is visited again only after all the others that lack a copy.
-func (r *repair) hasCopiedSince(round time.Time) bool {
-	copiedAt := r.copiedAt.Load()
-	return copiedAt != nil && copiedAt.After(round)
 }
 
 // RepairTrouble says why this node fails to make a copy that a checkpoint needs, or is nil. It doesn't block.
@@ -204,7 +198,8 @@ func (r *repair) visit(ctx context.Context, g group, view clusterView, now time.
 	holders := len(c.holders)
 	copyErr := c.complete(ctx)
 	if copyErr == nil && len(c.holders) > holders {
-		r.copiedAt.Store(&now)
+		r.copied.Add(1)
+		r.trouble.Store(nil)
 	}
 	c.releaseDrained()
 	v.isShort, v.err = len(c.holders) < view.wanted(), nil
@@ -219,7 +214,7 @@ func (r *repair) visit(ctx context.Context, g group, view clusterView, now time.
 		return
 	}
 	if ctx.Err() == nil && r.s.isNamedBy(g) {
-		v.err, v.failedAt = err, now
+		v.err, v.copiedBefore = err, r.copied.Load()
 	}
 	if v.err != nil && v.failingSince.IsZero() {
 		r.s.log.Warn("the memory of a session lacks a copy", "session", g.rows[0].Session, "error", err)

@@ -266,13 +266,12 @@ func TestPassingReadErrorDoesNotMarkAChunkAsDamaged(t *testing.T) {
 	c.wantFiles(1, 1)
 }
 
-func TestErrorOfARepairIsForgottenOnceALaterRoundMakesCopies(t *testing.T) {
+func TestErrorOfARepairIsForgottenOnceALaterCopySucceeds(t *testing.T) {
 	_, a, b, _ := newNetwork(t)
 	a.save("ann", dict("a"))
 	a.repairAt(0)
 	for _, waiting := range a.repair.visits { // Its last visit has failed, and its next one is far behind the others.
-		waiting.err, waiting.failedAt = errors.New("the host is still starting"), time.Unix(1e9, 0)
-		waiting.failingSince = waiting.failedAt
+		waiting.err, waiting.failingSince = errors.New("the host is still starting"), time.Unix(1e9, 0)
 	}
 	a.save("bob", dict("b"))
 	b.leave()
