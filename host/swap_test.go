@@ -175,3 +175,20 @@ func TestFailedSwapSaysThatTheOldWorkerHasEndedAndThePoolRecovers(t *testing.T) 
 		}
 	})
 }
+
+func TestChangeThatIsInterruptedDuringASwapIsUndone(t *testing.T) {
+	t.Parallel()
+	inBubble(t, (&fullMachine{gpus: 1}).change, func(r *rig) {
+		r.ready()
+		next := r.config()
+		next.Command.Adapter = "next.py"
+		ctx, cancel := context.WithTimeout(r.Context(), modelLoad/2)
+		defer cancel()
+		_, _ = r.Reconfigure(ctx, []pool.Config{next}) // What counts is the pool afterwards.
+		time.Sleep(5 * modelLoad)                      // the bubble's clock
+		r.must(driver.Request{Tool: "echo"})
+		if live := r.launcher.Live(); len(live) != 1 || live[0].Spec.Command.Adapter != r.config().Command.Adapter {
+			r.Errorf("the pool has %d workers, or one with other code than its configuration: %+v", len(live), r.settled())
+		}
+	})
+}

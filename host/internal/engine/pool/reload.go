@@ -105,7 +105,8 @@ func (rec *reconciler) advance(ctx context.Context) {
 
 // abandon reports whether a reload that is to be undone has ended but for the calls of old workers.
 func (rec *reconciler) abandon(r *reload) bool {
-	if !r.isUndone || r.err == nil || rec.incoming() > 0 {
+	awaitsWorker := func(one *replacement) bool { return !one.tookOver } // Its takeover would report a step of r.
+	if !r.isUndone || r.err == nil || slices.ContainsFunc(rec.replacements, awaitsWorker) {
 		return false
 	}
 	for _, draining := range rec.replacements {
