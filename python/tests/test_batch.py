@@ -330,20 +330,22 @@ def test_series_that_was_sorted_is_refused() -> None:
                 call.result()
 
 
-@pytest.mark.parametrize("session", ["", "ann"])
-def test_reading_what_a_caller_has_sent_and_a_batch_lacks_is_reported(session, caplog):
+def test_a_batch_that_reads_the_session_which_a_caller_has_sent_fails():
     @tool(batch=2, wait=0)
     def tenant(n: list[int], ctx: Context) -> list[str]:
         return [ctx.session or ctx.metadata.get("tenant", "public")] * len(n)
 
-    with Harness(tenant, session=session) as tools:
+    with Harness(tenant) as tools:
         assert tools.call("tenant", n=1) == "public"
-    assert ("reads ctx.session" in caplog.text) == bool(session)
-    assert "ctx.metadata" not in caplog.text
+    with (
+        Harness(tenant, session="ann") as tools,
+        pytest.raises(errors.Error, match=r"has sent ctx\.session"),
+    ):
+        tools.call("tenant", n=1)
 
 
-def test_reading_the_metadata_that_a_caller_has_sent_is_reported(caplog):
+def test_a_batch_that_reads_the_metadata_which_a_caller_has_sent_fails():
     requests = [SimpleNamespace(metadata={}), SimpleNamespace(metadata={"locale": "de"})]
     calls = [SimpleNamespace(request=request) for request in requests]
-    assert BatchContext(None, "greet", calls).metadata == {}
-    assert "'greet' reads ctx.metadata" in caplog.text
+    with pytest.raises(RuntimeError, match=r"has sent ctx\.metadata"):
+        BatchContext(None, "greet", calls).metadata.get("locale")

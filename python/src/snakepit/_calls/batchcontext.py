@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import functools
-import logging
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from typing_extensions import override
 
@@ -17,14 +16,9 @@ if TYPE_CHECKING:
     from snakepit._calls.call import Call
     from snakepit._calls.request import Request
 
-_reported: Final[set[tuple[str, str]]] = set()  # tools and attributes
-
 
 class BatchContext(Context):
-    """Logs a read of something that a caller has sent, and the run doesn't get.
-
-    The read doesn't raise, since a released helper for log lines may make it.
-    """
+    """Refuses a read of something that a caller has sent, and the run doesn't get."""
 
     def __init__(self, port: Port, tool: str, calls: list[Call]) -> None:
         """Takes the run's calls, in the order of its lists."""
@@ -52,7 +46,11 @@ class BatchContext(Context):
     @override
     def __getattribute__(self, name: str) -> Any:
         if name in ("session", "metadata") and any(_has(c.request, name) for c in self._calls):
-            _report(self.tool, name)
+            msg = (
+                f"a caller has sent ctx.{name}, but a batch serves several callers: "
+                "take the value as an argument, or use a tool without batch"
+            )
+            raise RuntimeError(msg)
         return super().__getattribute__(name)
 
 
@@ -61,15 +59,3 @@ def _has(request: Request, name: str) -> bool:
         return bool(request.session)
     own = (*spans.METADATA_KEYS, baggage.KEY, mcpclient.KEY, *hostmetadata.KEYS)
     return any(key not in own for key in request.metadata)
-
-
-def _report(tool: str, name: str) -> None:
-    if (tool, name) in _reported:
-        return
-    _reported.add((tool, name))  # first, since a filter of the log may read the attribute again
-    logging.getLogger("snakepit").error(
-        "tool %r reads ctx.%s, which is empty although a caller has sent it: a batch serves "
-        "several callers; take the value as an argument, or use a tool without batch",
-        tool,
-        name,
-    )
