@@ -74,6 +74,15 @@ func (r *rig) wantHomes(want int) {
 	}
 }
 
+func TestSessionThatAModelHasBegunKeepsItsData(t *testing.T) {
+	const named = "t/mcp-aaaaaaaaaaaaaaaaaaaa3denzg"
+	inBubbleForDays(t, keptIn(registry.NewLocal(0), &keeping{hasNoHooks: true}, sleepAfter(-1)), func(r *rig) {
+		r.remembers(named, "a", "a", 0)
+		time.Sleep(2 * day) // the bubble's clock
+		r.remembers(named, "b", "ab", 0)
+	})
+}
+
 func TestWithoutATTLOnlySessionsWithoutDataAndThoseOfMCPExpire(t *testing.T) {
 	registry := registry.NewLocal(0)
 	inBubbleForDays(t, keptIn(registry, &keeping{hasNoHooks: true}, sleepAfter(-1)), func(r *rig) {

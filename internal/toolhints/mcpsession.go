@@ -36,17 +36,12 @@ func NameForConnection(key []byte) string {
 	return namePrefix + hex.EncodeToString(sum[:connectionBytes])
 }
 
-// IsNamedForMCP reports whether a session's name has the form of NameForModel or NameForConnection. The name may follow
-// its owner's prefix, and may be that of a companion.
-func IsNamedForMCP(session string) bool {
-	name, _, _ := strings.Cut(session, companionMark)
+// IsNamedForConnection reports whether a session's name has the form of NameForConnection. The name may follow its
+// owner's prefix.
+func IsNamedForConnection(name string) bool {
 	if _, own, hasOwner := strings.Cut(name, "/"); hasOwner {
 		name = own
 	}
-	return IsNamedForModel(name) || isNamedForConnection(name)
-}
-
-func isNamedForConnection(name string) bool {
 	sum, _ := hex.DecodeString(strings.TrimPrefix(name, namePrefix)) // After an error, the comparison fails.
 	return len(sum) == connectionBytes && name == namePrefix+hex.EncodeToString(sum)
 }

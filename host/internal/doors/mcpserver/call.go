@@ -25,6 +25,7 @@ type invocation struct {
 	session     driver.SessionID // empty: the client's own
 	seed        string           // is random, and the id of the job unless the call is a task
 	newSession  driver.SessionID // the name of the session that the call begins; empty: it hasn't asked for one
+	mustExist   bool             // the call goes on in a session that an earlier call has begun
 	key         string           // the idempotency key; may be empty
 	asksNothing bool             // the request's method has no way to ask a question
 	isToolCall  bool             // the result is that of tools/call, and no prompt or resource
@@ -92,7 +93,9 @@ func (s *server) invocationOf(ctx context.Context, t driver.OfferedTool, p *mcp.
 	if err := in.takeSession(); err != nil {
 		return in, err
 	}
-	in.session = s.sessionIn(ctx, t.Pool, in.session)
+	name := in.session
+	in.session = s.sessionIn(ctx, t.Pool, name)
+	in.mustExist = name != "" && in.newSession == "" && in.session == name && t.Pool != "" // A companion opens at its first call.
 	in.key, err = clientOf(ctx).idempotencyKey()
 	return in, err
 }

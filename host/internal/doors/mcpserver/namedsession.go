@@ -46,6 +46,7 @@ func withCompanion(door jobs.Door) jobs.Door {
 			return err
 		}
 		req.Session = driver.SessionID(toolhints.CompanionOf(string(req.Session), req.Pool))
+		req.MustExist = false
 		return door(ctx, req, each)
 	}
 }

@@ -56,7 +56,7 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcptool.Jo
 		}
 		payload, err := n.runInTurn(ctx, withSecondTries(run, in), job, in.tool.Tool, req)
 		if err != nil {
-			return mcptool.Failed(withSessionHint(req, n.replaceExpired(ctx, c, req, err)))
+			return mcptool.Failed(withSessionHint(req, explainEnded(req, n.replaceExpired(ctx, c, req, err))))
 		}
 		return &mcptool.End{Payload: payload}
 	})
@@ -108,7 +108,7 @@ func (n *node) longTimeout() time.Duration {
 
 func requestOf(c *client, in invocation) (req driver.Request, err error) {
 	req = driver.Request{
-		Tool: in.tool.Name, Pool: in.tool.Pool, Session: in.session, Declared: true, RequiresInput: true, Metadata: map[string]string{},
+		Tool: in.tool.Name, Pool: in.tool.Pool, Session: in.session, MustExist: in.mustExist, Declared: true, RequiresInput: true, Metadata: map[string]string{},
 		CallID: in.key, Named: in.key != "", Resumable: in.task != "",
 	}
 	if req.Session == "" && c.session != nil && req.Pool != "" { // A host tool has no pool, and so no session.

@@ -35,6 +35,17 @@ func checkSessionName(name driver.SessionID) error {
 	return e
 }
 
+// explainEnded rewords the refusal of a name whose session has ended, for the model that has passed the name.
+func explainEnded(req driver.Request, err error) error {
+	hasEnded := isRefusal(err, errdefs.SessionNotFound) || isRefusal(err, errdefs.SessionExpired)
+	if !req.MustExist || !hasEnded || !mayBeAbout(err, req.Session) {
+		return err
+	}
+	e := errdefs.New(errdefs.ReasonOf(err), "the session that %s names has ended or has never begun, and the tool hasn't run", sessionArgument)
+	e.Hint = `nothing is left of it; pass "` + askForSession + `" to begin another session`
+	return e
+}
+
 // withSessionHint tells a model how to get a session, if its call had none and has failed as a tool does that needs one.
 // Such a tool reads an attribute of ctx.session, which is None, or refuses the call without naming an argument.
 func withSessionHint(req driver.Request, err error) error {

@@ -74,3 +74,18 @@ func TestCallThatMayLackASessionIsToldHowToGetOne(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyNewOpensANamedSession(t *testing.T) {
+	t.Parallel()
+	inEachWay(t, func(w way) {
+		c := w.connect()
+		name := c.newSession("echo")
+		if w.host.lastRequest().MustExist {
+			w.t.Error("the first call can't open its session")
+		}
+		c.call("echo", inSession(name))
+		if !w.host.lastRequest().MustExist {
+			w.t.Error("a later call would open an empty session")
+		}
+	})
+}

@@ -16,10 +16,10 @@ type Terms struct {
 	KeepsData bool          // a session with data outlasts TTL
 }
 
-// For returns a pool's terms as they hold for one session. A session that the host has named for MCP doesn't keep its
-// data, since clients leave such sessions behind.
+// For returns a pool's terms as they hold for one session. The session of an MCP client's connection doesn't keep its
+// data, since no later connection can reach it.
 func (t Terms) For(id driver.SessionID) Terms {
-	t.KeepsData = t.KeepsData && !toolhints.IsNamedForMCP(string(id))
+	t.KeepsData = t.KeepsData && !toolhints.IsNamedForConnection(string(id))
 	return t
 }
 
