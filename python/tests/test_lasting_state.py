@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from snakepit import Adapter, Context, Session, resource, tool
+from snakepit import Adapter, Context, Session, errors, resource, tool
 from snakepit.testing import Harness
 
 
@@ -52,12 +52,35 @@ def test_it_sees_later_writes_and_writes_at_its_end(read, caplog) -> None:
     assert not caplog.text
 
 
-def test_an_old_copy_on_the_loop_is_reported(caplog) -> None:
+def test_the_loop_gets_no_copy_of_an_earlier_call() -> None:
     with Harness(Names, session="s") as tools:
         tools.call("rename", to="ann")
-        assert tools.call("plain") == tools.call("unloaded") == "ann"
+        assert tools.call("plain") == "ann"
+        with pytest.raises(errors.Error, match=r"await state\.aget"):
+            tools.call("unloaded")
         tools.close_session()
-    assert "the copy of an earlier call" in caplog.text
+
+
+def test_a_state_that_outlives_its_call_cannot_be_read() -> None:
+    kept = []
+
+    class Keeping(Names):
+        def on_session_open(self, session):
+            kept.append(session.state)
+            session.state.get("name")
+
+        @tool
+        def keep(self, ctx: Context):
+            kept.append(ctx.session.state)
+            return ctx.session.state.get("name")
+
+    with Harness(Keeping, session="s") as tools:
+        tools.call("keep")
+        tools.call("rename", to="ann")
+        assert len(kept) == 2
+        for state in kept:
+            with pytest.raises(errors.CallCancelledError, match="out of date"):
+                state.get("name")
 
 
 def test_a_session_that_a_hook_keeps_sees_later_writes() -> None:

@@ -27,6 +27,14 @@ async def read(ctx: Context) -> int:
     return await ctx.session.state.aget("n")
 
 @tool
+def append(ctx: Context) -> None:
+    ctx.session.state["cart"].append("tea")
+
+@tool
+async def append_async(ctx: Context) -> None:
+    (await ctx.session.state.aget("cart")).append("tea")
+
+@tool
 def write_first(ctx: Context) -> int:
     ctx.session.state["other"] = 0
     return ctx.session.state["n"]
@@ -69,7 +77,7 @@ def host(worker: WorkerProcess) -> Iterator[LaneHost]:
 
 
 def state_with(n: int) -> bytes:
-    return _values.encode({"n": [_values.encode(n), n]})
+    return _values.encode({"n": [_values.encode(n), n], "cart": [_values.encode([]), n]})
 
 
 def open_with_state(host: LaneHost, tool: str, timeout_us: int = 0) -> int:
@@ -109,6 +117,13 @@ def test_counter_takes_one_host_tool_and_no_promotion(host: LaneHost) -> None:
 def test_async_tool_reads_the_carried_state(host: LaneHost) -> None:
     wanted = (lane_pb2.End(payload=_values.encode(CARRIED)), [])
     assert any(run(host, "read") == wanted for _ in range(TRIES))
+
+
+@pytest.mark.parametrize("tool", ["append", "append_async"])
+def test_change_in_place_is_written_before_the_result(host: LaneHost, tool: str) -> None:
+    end, asked = run(host, tool)
+    assert (end.HasField("error"), asked[-1]) == (False, SET)
+    assert run(host, tool, "conflict")[0].error.reason == "conflict"
 
 
 @pytest.mark.parametrize("tool", ["write_first", "read_late"])

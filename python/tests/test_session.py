@@ -102,18 +102,11 @@ def test_state_outlives_the_call_and_belongs_to_its_session() -> None:
         assert (harness.state("s"), harness.state()) == ({"a": 1}, {})
 
 
-def test_what_the_state_gives_is_a_copy() -> None:
-    def do(state: State) -> Any:
-        state["a"].append(1)
-        return state["a"]
-
-    assert within(do, before={"a": []}) == ([], {"a": []})
-
-
 class Asked:
     """A port that answers from a script, and notes what it was asked."""
 
     reason = None
+    ended = False
 
     def __init__(self, *answers: Any) -> None:
         self.asked: list[tuple[str, Mapping[str, object]]] = []

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 import numpy as np
 import pandas as pd
 import polars as pl
-from snakepit import Context, Input, tool
+from snakepit import Context, Input, errors, tool
 from snakepit._values.codec import JSON
 from snakepit.testing import Harness
 
@@ -209,8 +209,12 @@ def host(ctx: Context, name: str) -> str:
 
 @tool
 def state(ctx: Context, name: str) -> str:
-    ctx.session.state["value"] = make(name)
-    return verdict(make(name), ctx.session.state["value"])
+    try:
+        ctx.session.state["value"] = make(name)
+    except errors.InvalidArgumentsError:
+        return "refused"
+    # A read would give the assigned object itself, but modify starts from what is stored.
+    return verdict(make(name), ctx.session.state.modify("value", lambda stored: stored))
 
 
 @tool

@@ -13,7 +13,7 @@ from snakepit._api import hostmetadata, jobs, mcpclient
 from snakepit._api.caller import Caller, caller_of
 from snakepit._api.pickling import pickled_in
 from snakepit._sessions.session import Session
-from snakepit._sessions.state import HostTools
+from snakepit._sessions.state import StatePort
 from snakepit._telemetry import log, tracing
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ class ToolThreads(Protocol):
         ...
 
 
-class Port(HostTools, Protocol):
+class Port(StatePort, Protocol):
     """What a Context asks of its call."""
 
     @property

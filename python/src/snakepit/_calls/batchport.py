@@ -17,10 +17,15 @@ if TYPE_CHECKING:
     from snakepit._api.children import Children
     from snakepit._calls.call import Call
     from snakepit._calls.interrupt import Token
+    from snakepit._sessions.state import State
 
 
 class BatchPort:
     """The Port of one run. Its folder and its processes end with the run, not with any call."""
+
+    # A batch has no session, and so no state.
+    live_state: State | None = None
+    ended = False
 
     def __init__(self, calls: Callable[[], list[Call]], token: Token) -> None:
         """Makes nothing yet.

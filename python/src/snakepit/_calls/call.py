@@ -40,6 +40,7 @@ if TYPE_CHECKING:
     from snakepit._calls.scratch import Scratch
     from snakepit._sessions.departures import Departures
     from snakepit._sessions.memory.stay import Stay
+    from snakepit._sessions.state import State
     from snakepit._tools.toolbox import Tool
     from snakepit.v1 import error_pb2
 
@@ -213,6 +214,8 @@ class Call:
     """The encoded checkpoint that goes with its end."""
     host_time = 0.0
     """The seconds that its calls of host tools took."""
+    live_state: State | None = None
+    """The session's state, once the tool holds a value that it can change in place."""
     _under_way: Context | None = None
 
     def __init__(

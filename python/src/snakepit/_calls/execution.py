@@ -9,6 +9,7 @@ import traceback
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from snakepit._calls.call import Encoded
+from snakepit._sessions.state import store_changed, store_changed_async
 from snakepit._tools.tothread import to_thread
 
 if TYPE_CHECKING:
@@ -54,6 +55,8 @@ def _run(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
         raise
     if call.in_child():
         end_child(None)
+    if call.live_state is not None:
+        store_changed(call.live_state)
     return value
 
 
@@ -113,7 +116,11 @@ async def _run_async(call: Call, positional: list[Any], named: dict[str, Any]) -
     value: Any = call.tool.function(*positional, **named)
     if hasattr(value, "__await__"):
         value = await value
-    return await async_result_of(call, value) if _streams(call, value) else value
+    if _streams(call, value):
+        value = await async_result_of(call, value)
+    if call.live_state is not None and not call.in_child():
+        await store_changed_async(call.live_state)
+    return value
 
 
 async def async_result_of(call: Call, value: Any) -> Encoded:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 import msgspec
 
 from snakepit import _values
-from snakepit._api.context import Context, running
+from snakepit._api.context import Context, running, under_way
 from snakepit._calls.call import in_loop
 from snakepit._lane.streams import Connection, Inbound, Outbound
 from snakepit._sessions import state
@@ -106,6 +106,8 @@ class PlainCall(msgspec.Struct, eq=False):
     """Is there once the call has stepped aside. An answer or a promotion puts an item in."""
     host_time: float = 0.0
     """The seconds that its calls of host tools took."""
+    live_state: state.State | None = None
+    """The session's state, once the tool holds a value that it can change in place."""
     _context: Context | None = None
 
     def context(self) -> Context:
@@ -135,6 +137,11 @@ class PlainCall(msgspec.Struct, eq=False):
         return self.call or self.path.promote(self)
 
     # Port.
+
+    @property
+    def ended(self) -> bool:
+        """Whether the tool has ended."""
+        return self not in under_way
 
     @property
     def reason(self) -> str | None:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import functools
-import logging
 from typing import TYPE_CHECKING, Any
 
 from typing_extensions import override
@@ -20,36 +18,32 @@ class LastingState(State):
     A State has one call's copy, and writes through that call. A kept one would miss later writes.
     """
 
-    def __init__(
-        self, first: State, of_running_call: Callable[[], State | None], earlier: State
-    ) -> None:
+    def __init__(self, first: State, of_running_call: Callable[[], State | None]) -> None:
         """Makes it.
 
         Args:
             first: the state where no call of the session runs, as in a thread that a call starts.
             of_running_call: gives the state of the session's running call.
-            earlier: the state of the call that has made the Session.
         """
         self._port = first._port  # noqa: SLF001  Session.memory asks it
-        self._earlier = earlier
         self._first = first
         self._of_running_call = of_running_call
 
     @override
     def __getitem__(self, key: str) -> Any:
-        return self._readable()[key]
+        return self._current()[key]
 
     @override
     def __contains__(self, key: object) -> bool:
-        return key in self._readable()
+        return key in self._current()
 
     @override
     def __iter__(self) -> Iterator[str]:
-        return iter(self._readable())
+        return iter(self._current())
 
     @override
     def __len__(self) -> int:
-        return len(self._readable())
+        return len(self._current())
 
     @override
     def __repr__(self) -> str:
@@ -57,7 +51,7 @@ class LastingState(State):
 
     @override
     def version(self, key: str) -> int:
-        return self._readable().version(key)
+        return self._current().version(key)
 
     @override
     async def aload(self) -> None:
@@ -66,6 +60,14 @@ class LastingState(State):
     @override
     async def aversion(self, key: str) -> int:
         return await self._current().aversion(key)
+
+    @override
+    def modify(self, *args: Any, **kwargs: Any) -> Any:
+        return self._current().modify(*args, **kwargs)
+
+    @override
+    async def amodify(self, *args: Any, **kwargs: Any) -> Any:
+        return await self._current().amodify(*args, **kwargs)
 
     @override
     def write(self, *args: Any, **kwargs: Any) -> int:
@@ -78,21 +80,3 @@ class LastingState(State):
     def _current(self) -> State:
         state = self._of_running_call()
         return self._first if state is None else state
-
-    def _readable(self) -> State:
-        """Gives an earlier call's copy where a read can't fetch, since released tools read that."""
-        state = self._current()
-        cannot_fetch = state._cache is None and state._port.in_loop()  # noqa: SLF001
-        for old in (self._first, self._earlier) if cannot_fetch else ():
-            if old._cache is not None:  # noqa: SLF001
-                _report_old_copy()
-                return old
-        return state
-
-
-@functools.cache
-def _report_old_copy() -> None:
-    logging.getLogger("snakepit").error(
-        "async code reads a session's state that the adapter has kept, and gets the copy of an "
-        "earlier call; use `await state.aget(…)`, or `await state.aload()` first"
-    )

@@ -9,7 +9,7 @@ import contextlib
 import logging
 from typing import TYPE_CHECKING, Any
 
-from snakepit._sessions.state import SET, HostTools, State
+from snakepit._sessions.state import SET, State, StatePort
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -33,10 +33,15 @@ def without_writes(session: Session) -> Iterator[None]:
 class _Dropping:
     """Host tools that read the state, and log a write in the place of making it."""
 
-    def __init__(self, port: HostTools, session: str) -> None:
+    def __init__(self, port: StatePort, session: str) -> None:
         self._port = port
         self._session = session
         self._stay: Stay | None = None
+        self.live_state: State | None = None  # no call stores its changes
+
+    @property
+    def ended(self) -> bool:
+        return self._port.ended
 
     def ask(self, tool: str, arguments: Mapping[str, object]) -> Any:
         return self._drop() if tool == SET else self._port.ask(tool, arguments)

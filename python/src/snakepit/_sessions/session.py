@@ -8,7 +8,7 @@ from typing_extensions import override
 
 from snakepit import errors
 from snakepit._sessions import forkhook  # noqa: F401  it must be imported before any adapter
-from snakepit._sessions.state import HostTools, State
+from snakepit._sessions.state import State, StatePort
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -21,7 +21,7 @@ class Session:
 
     __slots__ = ("epoch", "home", "id", "state")
 
-    def __init__(self, port: HostTools, name: str, *, home: bool = True, epoch: int = 0) -> None:
+    def __init__(self, port: StatePort, name: str, *, home: bool = True, epoch: int = 0) -> None:
         """Made by the SDK."""
         self.id: Final = name
         """Its id."""

@@ -15,6 +15,8 @@ import msgspec
 from typing_extensions import override
 
 from snakepit import _values, errors
+from snakepit._sessions.livevalues import LiveValue, LiveValues
+from snakepit._sessions.statevalues import SCALARS, encode
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -25,9 +27,10 @@ GET: Final = "snakepit.state.get"
 SET: Final = "snakepit.state.set"
 
 MAX_KEY: Final = 256
-MAX_VALUE: Final = 4 << 10
 MAX_KEYS: Final = 64
 MAX_STATE: Final = 64 << 10
+
+_CONFLICT_HINT: Final = "repeat the call, or change the key with state.modify, which tries again"
 
 Change = dict[str, Any]
 """One entry of ``changes``, as the host takes it."""
@@ -39,7 +42,7 @@ class _Entry(msgspec.Struct, frozen=True):
 
 
 class HostTools(Protocol):
-    """What a State asks of its call: the host's tools."""
+    """The host's tools, as a call reaches them."""
 
     def ask(self, tool: str, arguments: Mapping[str, object]) -> Any:
         """Calls a host tool and blocks this thread until it has answered."""
@@ -54,22 +57,43 @@ class HostTools(Protocol):
         ...
 
 
+class StatePort(HostTools, Protocol):
+    """What a State asks of its call."""
+
+    live_state: State | None
+    """The State sets this once the tool holds a value that it can change in place."""
+
+    @property
+    def ended(self) -> bool:
+        """Whether the call's tool has ended."""
+        ...
+
+
 class State(MutableMapping[str, Any]):
     """A session's state: a small mapping that the host keeps, and replicates in a cluster.
 
     It outlives the worker and, in a cluster, the node. Read it like a dict. The first read of a
     call fetches the whole state; from then on the call sees that copy and its own writes. A write
-    goes to the host at once, and returns when the host has stored it. ``state["k"]`` gives a copy
-    of the value: to change it, assign it again.
+    goes to the host at once, and returns when the host has stored it. A value that the call has
+    changed in place is stored when the tool returns, and isn't stored if the tool raises.
+
+    If a call writes a key that it has read, and another call has written that key meanwhile, the
+    write raises ConflictError. ``modify`` tries again instead.
 
     At most 64 keys of 1 to 256 bytes, values of at most 4 KiB when encoded, and 64 KiB in all.
-    Values are those that arguments and results may have.
+    Values are those that arguments and results may have, if they come back equal. So a plain
+    enum, a dataclass or a pydantic model raises InvalidArgumentsError.
 
-    In an ``async def`` tool use the methods that begin with ``a``; after ``await state.aload()``
-    reading like a dict works there as well.
+    The state can be used only during a call or a hook of its session. In an ``async def`` tool use
+    the methods that begin with ``a``; after ``await state.aload()`` reading like a dict works there
+    as well.
     """
 
-    def __init__(self, port: HostTools) -> None:
+    # Both are made at their first use, since most calls don't use the state.
+    _live: LiveValues | None = None
+    _read_versions: dict[str, int] | None = None
+
+    def __init__(self, port: StatePort) -> None:
         """Made by the SDK."""
         self._port = port
         self._cache: dict[str, _Entry] | None = None
@@ -85,11 +109,18 @@ class State(MutableMapping[str, Any]):
 
     @override
     def __getitem__(self, key: str) -> Any:
-        return _values.decode(self._read()[key].data)
+        entry = self._entry(key)
+        if entry is None:
+            raise KeyError(key)
+        live = None if self._live is None else self._live.find(key, entry.data)
+        if live is None:
+            return self._keep_live(key, entry, _values.decode(entry.data))
+        live.version = entry.version
+        return live.value
 
     @override
     def __contains__(self, key: object) -> bool:
-        return key in self._read()
+        return isinstance(key, str) and self._entry(key) is not None
 
     @override
     def __iter__(self) -> Iterator[str]:
@@ -106,10 +137,10 @@ class State(MutableMapping[str, Any]):
 
     def version(self, key: str) -> int:
         """Gives a key's version, which grows with each change; 0 when the key doesn't exist."""
-        entry = self._read().get(key)
+        entry = self._entry(key)
         if entry is not None and entry.version is None:  # on_session_restore got values alone
             self._cache = None
-            entry = self._read().get(key)
+            entry = self._entry(key)
         return _version(entry)
 
     async def aload(self) -> None:
@@ -132,7 +163,29 @@ class State(MutableMapping[str, Any]):
             await self.aload()
         return self.version(key)
 
+    def _entry(self, key: str) -> _Entry | None:
+        """Reads a key, and notes the version on which a later write of that key relies."""
+        entry = self._read().get(key)
+        if entry is None or entry.version is not None:
+            if self._read_versions is None:
+                self._read_versions = {}
+            self._read_versions[key] = _version(entry)
+        return entry
+
+    def _keep_live(self, key: str, entry: _Entry, value: Any) -> Any:
+        """Gives the call's one object for an entry, which is value unless there is another."""
+        if type(value) in SCALARS:
+            return value
+        # setdefault is atomic, and several threads may be the first.
+        live: LiveValues = vars(self).setdefault("_live", LiveValues())
+        self._port.live_state = self
+        return live.add(key, entry.data, LiveValue(value, entry.version)).value
+
     def _read(self) -> dict[str, _Entry]:
+        if self._port.ended:
+            text = "the call has ended, and its copy of the session's state may be out of date"
+            hint = "read the state during a call of its session; start a thread with ctx.thread"
+            raise errors.CallCancelledError(text, hint=hint)
         cache = self._cache
         while cache is None:
             self._refuse_in_loop("await state.aget(…), or await state.aload() first")
@@ -163,6 +216,14 @@ class State(MutableMapping[str, Any]):
         self.write(delete=[key])
 
     @override
+    def setdefault(self, key: str, default: Any = None) -> Any:
+        """Gives a key's value, after setting the key to the default if it doesn't exist."""
+        while key not in self:
+            with contextlib.suppress(errors.ConflictError):  # another call has set it first
+                self[key] = default
+        return self[key]
+
+    @override
     def update(self, other: Any = (), /, **more: Any) -> None:
         """Sets several keys in one write, which succeeds or fails as a whole."""
         self.write(dict(other, **more))
@@ -178,7 +239,8 @@ class State(MutableMapping[str, Any]):
         Args:
             key: its name.
             value: its new value.
-            expected: the version that the key must have, 0 if it mustn't exist; None allows any.
+            expected: the version that the key must have, 0 if it mustn't exist. With None it's
+                the version that this call has read, or any if the call hasn't read the key.
 
         Returns:
             The key's new version.
@@ -194,28 +256,34 @@ class State(MutableMapping[str, Any]):
 
         change runs again when another call has written the key meanwhile.
         """
+        store_changed(self, key)
         while True:
             version = self.version(key)
-            value = change(self.get(key, copy.deepcopy(default)))
+            value = change(self._copy_of(key, default))
             with contextlib.suppress(errors.ConflictError):
                 self.set(key, value, expected=version)
                 return value
 
     async def amodify(self, key: str, change: Callable[[Any], T], default: Any = None) -> T:
         """Does what modify does, on an event loop."""
+        await store_changed_async(self, key)
         while True:
             version = await self.aversion(key)
-            value = change(self.get(key, copy.deepcopy(default)))
+            value = change(self._copy_of(key, default))
             with contextlib.suppress(errors.ConflictError):
                 await self.aset(key, value, expected=version)
                 return value
+
+    def _copy_of(self, key: str, default: Any) -> Any:
+        entry = self._read().get(key)
+        return copy.deepcopy(default) if entry is None else _values.decode(entry.data)
 
     def delete(self, key: str, *, expected: int | None = None) -> None:
         """Deletes a key, if it exists and has the expected version.
 
         Args:
             key: its name.
-            expected: the version that the key must have; None allows any.
+            expected: the version that the key must have, as for ``set``.
 
         Raises:
             ConflictError: the key has another version.
@@ -247,7 +315,7 @@ class State(MutableMapping[str, Any]):
             PayloadTooLargeError: a value has more than 4 KiB, or the state more than 64.
             FencedError: the session has a newer owner, so this call can't write any more.
         """
-        changes = _changes(values or {}, delete, expected or {})
+        changes = self._changes(values or {}, delete, expected or {})
         if not changes:
             return 0
         self._refuse_in_loop("await state.aset(…), aupdate, adelete or awrite")
@@ -257,12 +325,13 @@ class State(MutableMapping[str, Any]):
         except errors.ConflictError as e:
             seen = self._invalidate()
             with contextlib.suppress(errors.Error):  # then the conflict lacks its version
-                self._add_version(e, expected or {}, seen, self._port.ask(GET, {}))
+                self._add_version(e, changes, seen, self._port.ask(GET, {}))
             raise
         except BaseException:
             self._invalidate()  # the host may have kept the write
             raise
         self._finish_write(mine, changes, version)
+        self._note_written(values or {}, changes, version)
         return version
 
     async def aset(self, key: str, value: Any, *, expected: int | None = None) -> int:
@@ -285,7 +354,7 @@ class State(MutableMapping[str, Any]):
         expected: Mapping[str, int] | None = None,
     ) -> int:
         """Does what write does, on an event loop."""
-        changes = _changes(values or {}, delete, expected or {})
+        changes = self._changes(values or {}, delete, expected or {})
         if not changes:
             return 0
         mine = self._begin_write()
@@ -294,13 +363,38 @@ class State(MutableMapping[str, Any]):
         except errors.ConflictError as e:
             seen = self._invalidate()
             with contextlib.suppress(errors.Error):  # as in write
-                self._add_version(e, expected or {}, seen, await self._port.ask_async(GET, {}))
+                self._add_version(e, changes, seen, await self._port.ask_async(GET, {}))
             raise
         except BaseException:
             self._invalidate()  # the host may have kept the write
             raise
         self._finish_write(mine, changes, version)
+        self._note_written(values or {}, changes, version)
         return version
+
+    def _changes(
+        self, values: Mapping[str, Any], delete: Iterable[str], expected: Mapping[str, int]
+    ) -> list[Change]:
+        if self._live is not None:
+            self._live.forget_objects(values)
+        changes = _changes(values, delete, expected)
+        read = self._read_versions or {}
+        for change in changes:
+            if "expected" not in change and (version := read.get(change["key"])) is not None:
+                change["read"] = version
+        return changes
+
+    def _note_written(self, values: Mapping[str, Any], changes: list[Change], version: int) -> None:
+        """Makes the written objects the live ones, as in a dict."""
+        if self._live is not None:
+            self._live.forget({change["key"] for change in changes})
+        read = self._read_versions or {}
+        for change in changes:
+            key: str = change["key"]
+            if key in read:
+                read[key] = version if "value" in change else 0
+            if "value" in change:
+                self._keep_live(key, _Entry(change["value"], version), values[key])
 
     def _begin_write(self) -> object:
         mine = self._write_mark = object()
@@ -332,17 +426,58 @@ class State(MutableMapping[str, Any]):
     def _add_version(
         self,
         e: errors.ConflictError,
-        expected: Mapping[str, int],
+        changes: list[Change],
         seen: object,
         got: dict[str, list[Any]],
     ) -> None:
         """Keeps the state that was read after a conflict, and adds the key and its version."""
         self._store(seen, got)
-        for key, version in expected.items():
+        for change in changes:
+            key: str = change["key"]
             now: int = got[key][1] if key in got else 0
-            if now != version:
-                e.key, e.version = key, now
-                return
+            if now == change.get("expected", change.get("read", now)):
+                continue
+            e.key, e.version = key, now
+            if "read" in change:
+                e.message = f"another call has written {key!r} since this call read it"
+                e.hint = _CONFLICT_HINT
+            (self._read_versions or {}).pop(key, None)  # the tool knows now, and may overwrite
+            return
+
+
+def store_changed(state: State, key: str | None = None) -> None:
+    """Writes what a call has changed in place, under all keys or under one."""
+    values, expected = _changed(state, key)
+    with _explained():
+        state.write(values, expected=expected)
+
+
+async def store_changed_async(state: State, key: str | None = None) -> None:
+    """Does what store_changed does, on an event loop."""
+    values, expected = _changed(state, key)
+    with _explained():
+        await state.awrite(values, expected=expected)
+
+
+def _changed(state: State, key: str | None) -> tuple[dict[str, Any], dict[str, int]]:
+    live = state._live  # noqa: SLF001  this module's own
+    changed = {} if live is None else live.changed(key)
+    versions = {k: one.version for k, one in changed.items() if one.version is not None}
+    return {k: one.value for k, one in changed.items()}, versions
+
+
+@contextlib.contextmanager
+def _explained() -> Iterator[None]:
+    """Words the error of a write that no line of the tool has asked for."""
+    try:
+        yield
+    except errors.Error as e:
+        if isinstance(e, errors.ConflictError):
+            e.message = f"another call has written {e.key or 'the key'!r} since this call read it"
+            e.hint = _CONFLICT_HINT
+        outcome = "may not be" if e.may_have_run else "isn't"
+        e.message = f"what the tool has changed in place in the state {outcome} stored: {e.message}"
+        raise
 
 
 def _version(entry: _Entry | None) -> int:
@@ -383,23 +518,3 @@ def _change(key: object, more: Change, expected: Mapping[str, int]) -> Change:
     if key in expected:
         change["expected"] = expected[key]
     return change
-
-
-def encode(key: object, value: Any) -> bytes:
-    """Encodes a value of a state.
-
-    Raises:
-        InvalidArgumentsError: it can't be encoded. It isn't InvalidResultError, since the tool's
-            own result may be fine.
-        PayloadTooLargeError: it's too large.
-    """
-    try:
-        data = _values.encode(value, strict=True)
-    except errors.InvalidResultError as e:
-        text = f"the state can't keep what {key!r} is to be: {e.message}"
-        raise errors.InvalidArgumentsError(text, path=e.path, hint=e.hint) from None
-    if len(data) > MAX_VALUE:
-        text = f"the value of {key!r} has {len(data)} bytes, but the limit is {MAX_VALUE}"
-        hint = "keep it elsewhere and only its name here, or give it along by on_session_save"
-        raise errors.PayloadTooLargeError(text, hint=hint)
-    return data

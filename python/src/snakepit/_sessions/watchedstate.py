@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import msgspec
 from typing_extensions import override
 
-from snakepit._sessions.state import HostTools, State
+from snakepit._sessions.state import State, StatePort
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -30,7 +30,7 @@ class StateReads(NamedTuple):
 class WatchedState(State):
     """Notes the keys that are read."""
 
-    def __init__(self, port: HostTools) -> None:
+    def __init__(self, port: StatePort) -> None:
         """Has noted nothing yet."""
         super().__init__(port)
         self._values: set[str] = set()

@@ -210,7 +210,7 @@ def _session_of(ctx: Context, given: dict[str, Any]) -> Session:
         raise errors.InvalidArgumentsError(text)
     if "state" in given:
         ctx.session.state.seed(given["state"])
-    return LastingSession.of(ctx.session, shares_state=True)
+    return LastingSession.of(ctx.session)
 
 
 async def _result_of(hook: Hook, work: Awaitable[Any], restoring: Restoring | None) -> bytes | None:

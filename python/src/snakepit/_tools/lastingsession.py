@@ -20,12 +20,11 @@ class LastingSession(Session):
     __slots__ = ()
 
     @classmethod
-    def of(cls, first: Session, *, shares_state: bool = False) -> Session:
-        """Makes one of a call's session. With shares_state, it has that call's copy elsewhere."""
+    def of(cls, first: Session) -> Session:
+        """Makes one of a call's session. Where no call runs, it has the state of that call."""
         port = first.state._port  # noqa: SLF001  the SDK's own
         made = cls(port, first.id, home=first.home, epoch=first.epoch)
-        if shares_state:
-            made.state = first.state  # type: ignore[misc]  # final for tools
+        made.state = first.state  # type: ignore[misc]  # final for tools
         return made
 
     @override
@@ -34,7 +33,7 @@ class LastingSession(Session):
         state = self._state_of_call() if name == "state" else None
         if state is None:
             return own
-        return LastingState(state, self._state_of_call, earlier=own)
+        return LastingState(state, self._state_of_call)
 
     def _state_of_call(self) -> State | None:
         now = current().session if running.get() is not None else None

@@ -588,7 +588,7 @@ def _session_tools(
     record: SessionRecord, epoch: int, *, is_sync: bool
 ) -> dict[str, Callable[..., object]]:
     def change(changes: list[dict[str, Any]]) -> int:
-        return record.change(epoch, changes)
+        return record.change(epoch, changes, call=change)  # each call has its own function
 
     def open_memory(stay: int) -> dict[str, object]:
         record.check_epoch(epoch)

@@ -7,7 +7,8 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from snakepit import _values, errors
-from snakepit._sessions.state import MAX_KEYS, MAX_STATE, encode
+from snakepit._sessions.state import MAX_KEYS, MAX_STATE
+from snakepit._sessions.statevalues import encode
 from snakepit.testing._memoryhost import MemoryRecord
 
 if TYPE_CHECKING:
@@ -23,6 +24,8 @@ class SessionRecord:
     epoch: int = 1
     version: int = 0
     values: dict[str, tuple[bytes, int]] = field(default_factory=dict[str, tuple[bytes, int]])
+    writers: dict[str, object] = field(default_factory=dict[str, object])
+    """The call that has written each key last."""
     lock: threading.Lock = field(default_factory=threading.Lock)
     memory: MemoryRecord = field(default_factory=MemoryRecord)
 
@@ -42,7 +45,7 @@ class SessionRecord:
             self.version += 1
             self.values = {k: (data, self.version) for k, data in encoded.items()}
 
-    def change(self, epoch: int, changes: list[Change]) -> int:
+    def change(self, epoch: int, changes: list[Change], call: object) -> int:
         """Changes the state as the host's tool snakepit.state.set does.
 
         Raises:
@@ -54,7 +57,7 @@ class SessionRecord:
             self.check_epoch(epoch)
             values = dict(self.values)
             for change in changes:
-                self._apply(values, change)
+                self._apply(values, change, call)
             size = sum(len(k.encode()) + len(data) for k, (data, _) in values.items())
             if len(values) > MAX_KEYS or size > MAX_STATE:
                 text = (
@@ -64,6 +67,7 @@ class SessionRecord:
                 raise errors.PayloadTooLargeError(text)
             self.version += 1
             self.values = values
+            self.writers |= {change["key"]: call for change in changes}
             return self.version
 
     def check_epoch(self, epoch: int) -> None:
@@ -72,11 +76,12 @@ class SessionRecord:
             text = f"the session has epoch {self.epoch}, and the call {epoch}"
             raise errors.FencedError(text)
 
-    def _apply(self, values: dict[str, tuple[bytes, int]], change: Change) -> None:
+    def _apply(self, values: dict[str, tuple[bytes, int]], change: Change, call: object) -> None:
         key: str = change["key"]
         _, version = values.get(key, (b"", 0))
-        if "expected" in change and change["expected"] != version:
-            text = f"{key!r} has version {version}, not {change['expected']}"
+        read = version if self.writers.get(key) is call else change.get("read", version)
+        if version != (expected := change.get("expected", read)):
+            text = f"{key!r} has version {version}, not {expected}"
             raise errors.ConflictError(text)
         if "value" in change:
             values[key] = (change["value"], self.version + 1)

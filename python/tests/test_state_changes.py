@@ -1,0 +1,261 @@
+"""A session's state has what its calls have left, or a call fails."""
+
+import collections
+import dataclasses
+import enum
+import math
+import pathlib
+import threading
+
+import numpy as np
+import pydantic
+import pytest
+
+from snakepit import Adapter, Context, Session, errors, tool
+from snakepit.testing import Harness
+
+
+class Carts(Adapter):
+    slots = 2
+
+    @tool
+    def add(self, ctx: Context, item: str):
+        ctx.session.state.setdefault("cart", []).append(item)
+
+    @tool
+    async def add_async(self, ctx: Context, item: str):
+        if await ctx.session.state.aget("cart") is None:
+            await ctx.session.state.aset("cart", [])
+        (await ctx.session.state.aget("cart")).append(item)
+
+    @tool
+    def add_in_stream(self, ctx: Context, item: str):
+        yield 1
+        ctx.session.state.setdefault("cart", []).append(item)
+
+    @tool(cache=8)
+    def add_cached(self, ctx: Context, item: str):
+        ctx.session.state.setdefault("cart", []).append(item)
+
+    @tool
+    def add_before_modify(self, ctx: Context, item: str):
+        ctx.session.state.setdefault("cart", []).append(item)
+        ctx.session.state.modify("cart", list)
+
+
+def run(function, state=None):
+    """Calls a function of the state as a tool, and gives its result and the stored state."""
+
+    @tool
+    def work(ctx: Context):
+        return function(ctx.session.state)
+
+    with Harness(work, session="s") as tools:
+        tools.set_state(state or {})
+        try:
+            result = tools.call("work")
+        except errors.Error as e:
+            result = e
+        return result, tools.state()
+
+
+@pytest.mark.parametrize(
+    "add", ["add", "add_async", "add_in_stream", "add_cached", "add_before_modify"]
+)
+def test_a_change_in_place_is_stored(add):
+    with Harness(Carts, session="s") as tools:
+        for item in ("tea", "tea", "milk"):
+            tools.call(add, item=item)
+        assert tools.state() == {"cart": ["tea", "tea", "milk"]}
+
+
+def test_a_hook_stores_its_change_in_place():
+    class Opening(Carts):
+        def on_session_open(self, session: Session):
+            session.state.setdefault("cart", []).append("bag")
+
+    with Harness(Opening, session="s") as tools:
+        tools.call("add", item="tea")
+        assert tools.state() == {"cart": ["bag", "tea"]}
+
+
+def test_a_key_gives_one_object_until_it_is_assigned():
+    def work(state):
+        old = state["a"]
+        old["deep"].add(2)
+        seen = state["a"]["deep"] == {1, 2}
+        state["a"] = new = {"other": []}
+        old["deep"].add(3)
+        new["other"].append(4)
+        state.pop("b").append(5)
+        return seen
+
+    assert run(work, {"a": {"deep": {1}}, "b": []}) == (True, {"a": {"other": [4]}})
+
+
+def test_a_call_that_only_reads_writes_nothing():
+    @tool
+    def read(ctx: Context):
+        return [ctx.session.state.version(key) for key in dict(ctx.session.state)]
+
+    with Harness(read, session="s") as tools:
+        tools.set_state({"list": [math.nan], "set": {"a", "b", 9, 1}, "array": np.arange(3)})
+        assert tools.call("read") == tools.call("read")
+
+
+def test_a_tool_that_raises_stores_no_change_in_place():
+    def work(state):
+        state["cart"].append("tea")
+        raise ValueError
+
+    error, stored = run(work, {"cart": []})
+    assert isinstance(error, errors.Error)
+    assert stored == {"cart": []}
+
+
+@pytest.mark.parametrize(
+    ("item", "kind"),
+    [("x" * 5000, errors.PayloadTooLargeError), (object(), errors.InvalidArgumentsError)],
+    ids=["large", "no encoding"],
+)
+def test_a_change_that_cannot_be_stored_fails_the_call(item, kind):
+    error, stored = run(lambda state: state["cart"].append(item), {"cart": []})
+    assert isinstance(error, kind)
+    assert "changed in place" in error.message
+    assert error.ran
+    assert stored == {"cart": []}
+
+
+def test_a_refused_assignment_that_the_tool_catches_is_not_repeated():
+    def work(state):
+        cart = state["cart"]
+        cart.append("x" * 5000)
+        try:
+            state["cart"] = cart
+        except errors.PayloadTooLargeError:
+            return state["cart"]
+
+    assert run(work, {"cart": ["tea"]}) == (["tea"], {"cart": ["tea"]})
+
+
+def race(first_call, state):
+    """Has another call add milk after a call's first read, and gives its error and the cart."""
+    has_read, may_go_on = threading.Event(), threading.Event()
+
+    def pause():
+        has_read.set()
+        assert may_go_on.wait(10)
+
+    class Racing(Carts):
+        @tool
+        def slow(self, ctx: Context):
+            first_call(ctx.session.state, pause)
+
+    with Harness(Racing, session="s") as tools:
+        tools.set_state(state)
+        slow = tools.start("slow")
+        assert has_read.wait(10)
+        tools.call("add", item="milk")
+        may_go_on.set()
+        try:
+            slow.result()
+        except errors.ConflictError as e:
+            return e, tools.state()["cart"]
+        return None, tools.state()["cart"]
+
+
+def in_place(state, pause):
+    state["cart"].append("tea")
+    pause()
+
+
+def assigned(state, pause):
+    cart = state.get("cart", [])
+    pause()
+    state["cart"] = [*cart, "tea"]
+
+
+@pytest.mark.parametrize(
+    ("call", "state"), [(in_place, {"cart": []}), (assigned, {"cart": []}), (assigned, {})]
+)
+def test_a_write_that_would_lose_another_calls_write_is_a_conflict(call, state):
+    error, cart = race(call, state)
+    assert "another call has written 'cart'" in error.message
+    assert cart == ["milk"]
+
+
+def test_modify_keeps_both_writes():
+    def call(state, pause):
+        def change(cart):
+            cart.append("tea")
+            pause()
+            return cart
+
+        state.modify("cart", change)
+
+    assert race(call, {"cart": []}) == (None, ["milk", "tea"])
+
+
+def test_a_key_that_the_call_has_not_read_is_overwritten():
+    def call(state, pause):
+        state.get("other")
+        pause()
+        state["cart"] = ["tea"]
+
+    assert race(call, {"cart": []}) == (None, ["tea"])
+
+
+class Status(enum.Enum):
+    PAID = "paid"
+
+
+class Size(enum.StrEnum):
+    SMALL = "small"
+
+
+class User(pydantic.BaseModel):
+    name: str = "ann"
+    password: str = pydantic.Field("secret", exclude=True)
+
+
+@dataclasses.dataclass
+class Point:
+    x: int = 1
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        Status.PAID,
+        {"deep": [(Status.PAID,)]},
+        {Status.PAID: 1},
+        {Status.PAID},
+        User(),
+        Point(),
+        collections.namedtuple("Pair", "a b")(1, 2),
+        collections.deque([1]),
+        pathlib.PurePath("a"),
+        np.array([None], dtype=object),
+    ],
+    ids=repr,
+)
+def test_a_value_that_would_not_come_back_equal_is_refused(value):
+    error, stored = run(lambda state: state.set("k", value))
+    assert isinstance(error, errors.InvalidArgumentsError)
+    assert "the state can't keep" in error.message
+    assert stored == {}
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        Size.SMALL,
+        collections.Counter("aab"),
+        {(1, 2): [math.nan, np.arange(3), np.float64(1.5)]},
+        frozenset({1, "a"}),
+    ],
+    ids=repr,
+)
+def test_a_value_that_comes_back_equal_is_stored(value):
+    _, stored = run(lambda state: state.set("k", value))
+    np.testing.assert_equal(stored["k"], "small" if value is Size.SMALL else value)
