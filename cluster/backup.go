@@ -32,7 +32,7 @@ type backupHeader = backupfile.Header
 // wait. A backup has the state of sessions, and needs the same protection as the registry's own files.
 // Errors: no_quorum, deadline, cancelled, those of w.
 func (n *Node) Backup(ctx context.Context, w io.Writer) error {
-	_, err := n.BackupWith(ctx, w, nil)
+	_, err := n.BackupWith(ctx, w, nil, nil)
 	return err
 }
 

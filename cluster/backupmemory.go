@@ -20,12 +20,14 @@ const (
 	maxReasons = 10
 )
 
-// BackupWith is [Node.Backup] that includes the checkpoints of the sessions' memory, unless store is nil.
+// BackupWith is [Node.Backup] that includes the checkpoints of the sessions' memory, unless store is nil. It first
+// has the sessions store what their hooks keep, unless save is nil. A save that fails is no error: the report says
+// why, and after a restore that session's calls fail until someone accepts the loss.
 //
 // It pins all checkpoints before it writes. If a session's checkpoint is gone by then, the backup has the
 // session as it is a moment later, with its newer state and checkpoint, or not at all if it was closed. A
 // checkpoint that can't be read is no error: the backup has the session's state, and the report says why.
-func (n *Node) BackupWith(ctx context.Context, w io.Writer, store checkpoint.Archiver) (checkpoint.BackupReport, error) {
+func (n *Node) BackupWith(ctx context.Context, w io.Writer, store checkpoint.Archiver, save checkpoint.SaveHookFunc) (checkpoint.BackupReport, error) {
 	s, err := n.currentSnapshot(ctx)
 	if err != nil {
 		return checkpoint.BackupReport{}, err
@@ -34,8 +36,13 @@ func (n *Node) BackupWith(ctx context.Context, w io.Writer, store checkpoint.Arc
 		dropPatches(s)
 		return checkpoint.BackupReport{Lacking: len(withCheckpoints(s))}, writeBackup(ctx, w, s, n.ID(), backupFormat)
 	}
-	b := &memoryBackup{node: n, snapshot: s, export: store.Export(), unpinned: map[driver.SessionID]error{}}
+	b := &memoryBackup{node: n, snapshot: s, export: store.Export(), unpinned: map[driver.SessionID]error{}, unsaved: map[driver.SessionID]error{}}
 	defer b.export.Close()
+	if save != nil {
+		if err := b.addHookData(ctx, save); err != nil {
+			return checkpoint.BackupReport{}, err
+		}
+	}
 	return b.write(ctx, w)
 }
 
@@ -55,6 +62,7 @@ type memoryBackup struct {
 	snapshot *fsm.Snapshot
 	export   checkpoint.Export
 	unpinned map[driver.SessionID]error
+	unsaved  map[driver.SessionID]error // the sessions whose hooks' data the backup lacks
 }
 
 func (b *memoryBackup) write(ctx context.Context, w io.Writer) (checkpoint.BackupReport, error) {
@@ -63,6 +71,7 @@ func (b *memoryBackup) write(ctx context.Context, w io.Writer) (checkpoint.Backu
 			return checkpoint.BackupReport{}, err
 		}
 	}
+	b.markUnsaved()
 	if err := writeBackup(ctx, w, b.snapshot, b.node.ID(), formatWithMemory); err != nil {
 		return checkpoint.BackupReport{}, err
 	}
@@ -99,8 +108,14 @@ func (b *memoryBackup) pin(ctx context.Context, row *fsm.Session) error {
 }
 
 func (b *memoryBackup) report(unread map[checkpoint.Hash]error) (r checkpoint.BackupReport) {
-	for _, row := range withCheckpoints(b.snapshot) {
-		err := firstOf(b.unpinned[row.ID], unread[row.Memory.Manifest])
+	for _, id := range b.snapshot.SessionIDs() {
+		row, err := b.snapshot.Session(id), b.unsaved[id]
+		if err == nil && !hasCheckpoint(row) {
+			continue
+		}
+		if err == nil {
+			err = firstOf(b.unpinned[id], unread[row.Memory.Manifest])
+		}
 		if err == nil {
 			r.Included++
 			continue

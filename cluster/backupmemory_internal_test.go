@@ -57,7 +57,7 @@ func TestBackupTakesTheNewerRowOfASessionWhoseCheckpointIsGone(t *testing.T) {
 			return firstOf(err, errdefs.New(errdefs.NotFound, "it's missing"))
 		}}
 		var file bytes.Buffer
-		report, err := n.BackupWith(r.Context(), &file, store)
+		report, err := n.BackupWith(r.Context(), &file, store, nil)
 		if err != nil || report.Included != 1 || report.Lacking != 1 || !strings.Contains(report.Reasons[0], `"lost": it's missing`) {
 			r.Fatalf("%+v, %v", report, err)
 		}
@@ -83,7 +83,7 @@ func TestRestoredRecordClaimsOnlyWhatItsCheckpointHad(t *testing.T) {
 			record.Number, record.Manifest, record.Nodes, record.Worker, record.Stay = 5, checkpoint.Hash{1}, []string{"old"}, "w1", 7
 			r.openWithMemory("n1", id, record)
 		}
-		if _, err := r.nodes["n1"].BackupWith(r.Context(), &file, store); err != nil {
+		if _, err := r.nodes["n1"].BackupWith(r.Context(), &file, store, nil); err != nil {
 			r.Fatal(err)
 		}
 	})

@@ -33,8 +33,8 @@ type PoolConfig = pool.Config
 type Config struct {
 	Node     string // the host's name in errors and lists; empty: "local"
 	Pools    []pool.Config
-	Registry registry.Registry // nil: in memory, gone with the host
-	Peers    driver.Peers      // the other nodes; nil: there are none
+	Registry registry.Registry       // nil: in memory, gone with the host
+	Peers    checkpoint.SessionPeers // the other nodes; nil: there are none
 	// Adopt takes over workers of a dead owner on this machine: those whose sessions all
 	// belong to this node by now. The launcher then has them as survivors, like those of an
 	// earlier host. Adopt blocks until it's known whether there are any. nil: there's no

@@ -9,13 +9,13 @@ import (
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// CopySession opens the session to with the settings, the state and the memory of the session from. The owner
+// CopySession opens the session to with the settings, the state, the memory and the hooks' data of the session from. The owner
 // of from makes the copy, and owns it too. The calls of from that came before are in the copy: CopySession waits
 // for them for at most queue_timeout, and blocks until the deadline of ctx in all, or without one for call_timeout.
 //
 // Errors: session_not_found; session_expired; exists if to is open; conflict for equal ids; invalid_arguments; session_quota; call_cycle
 // for a host tool that runs for a call of from; unimplemented or version_mismatch while a node runs an earlier
-// version; those of a checkpoint. After an error with may_have_run, the copy may exist.
+// version; those of the save hook and of a checkpoint. After an error with may_have_run, the copy may exist.
 func (h *Host) CopySession(ctx context.Context, from, to driver.SessionID) error {
 	if err := sessions.CheckCopy(ctx, from, to); err != nil {
 		return h.sessions.At(err, from)

@@ -209,6 +209,9 @@ func (d *departureRun) record(t *testing.T) string {
 	took := time.Since(d.began).Round(time.Second)
 	time.Sleep(time.Minute)
 	answer := d.answerTo("c")
+	if answer == string(errdefs.Conflict) {
+		answer = d.acceptLoss() + ", then " + d.answerTo("c")
+	}
 	line := fmt.Sprintf("%s, %s | %s in %s | %s", d.worker, d.trouble, cmp.Or(errdefs.ReasonOf(result), "done"), took, d.finish(answer))
 	if d.inCluster {
 		d.nodes.stop()
@@ -257,6 +260,18 @@ func (d *departureRun) answerTo(text string) string {
 		answer += ", " + h.Loss
 	}
 	return answer
+}
+
+// acceptLoss asks the session's owner.
+func (d *departureRun) acceptLoss() string {
+	owner := d.rig
+	if d.inCluster {
+		owner = d.nodes.rigs["n2"]
+	}
+	if hadLoss, err := owner.AcceptSessionLoss(d.Context(), "s"); err != nil || !hadLoss {
+		return fmt.Sprint("refused without a loss to accept: ", err)
+	}
+	return "refused until accepted"
 }
 
 func (d *departureRun) begin() {

@@ -27,6 +27,12 @@ func (h *Host) Handover() *Handover { return &h.handover }
 // they hold in memory. It's called before Run's context ends.
 func (o *Handover) Leave() { o.host.life.Leave(o.host.cfg.LeaveWait) }
 
+// CheckSaves fails with conflict if a session's save hook fails on a worker that an upgrade of some pools would end. It
+// blocks for about LeaveWait at most.
+func (o *Handover) CheckSaves(ctx context.Context, pools []string) error {
+	return o.host.sessions.CheckSaves(ctx, pools, o.host.cfg.LeaveWait)
+}
+
 // Stay takes Leave back: the workers that Run hasn't left yet are stopped at its end.
 func (o *Handover) Stay() { o.host.life.Stay() }
 

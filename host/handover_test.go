@@ -134,7 +134,7 @@ func TestFailedRestoreHookRunsAgainWithTheSameBytes(t *testing.T) {
 	})
 }
 
-func TestSessionWhoseHookFailsToSaveMovesAllTheSame(t *testing.T) {
+func TestSessionWhoseHookFailsToSaveMovesAndGoesOnOnceItsLossIsAccepted(t *testing.T) {
 	for name, change := range map[string]func(d *diary, c *host.Config){
 		"exception": func(d *diary, _ *host.Config) { d.failing("save", errdefs.New(errdefs.PythonException, "no")) },
 		"slow":      func(d *diary, c *host.Config) { c.SaveTimeout = time.Second; d.slow(2 * time.Second) },
@@ -150,6 +150,10 @@ func TestSessionWhoseHookFailsToSaveMovesAllTheSame(t *testing.T) {
 			}, func(n *owners) {
 				n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 				n.handOver("n1", "n2")
+				n.rigs["n1"].fails(driver.Request{Tool: noted, Session: noteds}, errdefs.Conflict)
+				if hadLoss, err := n.rigs["n2"].AcceptSessionLoss(n.Context(), noteds); err != nil || !hadLoss {
+					n.Errorf("the session had a loss to accept: %t, %v", hadLoss, err)
+				}
 				n.rigs["n1"].must(driver.Request{Tool: noted, Session: noteds})
 				d.want(n, "n2", "restore state=map[] saved=%!s(<nil>) s", "noted s")
 			})

@@ -7,6 +7,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/engine/callids"
 	"github.com/snakepit-go/snakepit/host/internal/engine/sessions"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -15,7 +16,7 @@ import (
 type routes struct {
 	host           *Host
 	owners         *sessions.Owners
-	peers          driver.Peers
+	peers          checkpoint.SessionPeers
 	nextOffer      atomic.Uint64  // rotates among nodes that offer the same tool
 	forwardedCalls atomic.Uint64  // calls that other nodes have started
 	ownersChanged  callids.Signal // this node has got or lost sessions

@@ -145,7 +145,7 @@ func TestReloadWithMoveWithoutSaveNamesTheSessionsThatLoseTheirBytes(t *testing.
 		r.carries("bad", "a", "a")
 		var warning string
 		err := r.Reload(r.Context(), "ml", host.ReloadOptions{Progress: func(step poolstatus.ReloadProgress) { warning = step.Warning }})
-		if err != nil || !strings.Contains(warning, "saved=None") || !strings.Contains(warning, `"bad"`) {
+		if err != nil || !strings.Contains(warning, "have lost what their hooks keep") || !strings.Contains(warning, `"bad"`) {
 			r.Errorf("warning %q, error %v", warning, err)
 		}
 		r.carries("bad", "b", "b")

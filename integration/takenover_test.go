@@ -145,9 +145,9 @@ func TestUpgradeThatReplacesWorkersIsAPlannedMove(t *testing.T) {
 
 			configure(2)
 			upgrade()
-			eventually(t, "a session waits for its next call", func() bool { return p.stepsOf("plain") == "open save close restore" })
+			eventually(t, "a session waits for its next call", func() bool { return p.stepsOf("plain") == "open save save close restore" })
 			sessions.count(t, c)
-			if got, err := snakepit.Call[int](t.Context(), c, "saves", nil, snakepit.Session("plain")); err != nil || got != 1 {
+			if got, err := snakepit.Call[int](t.Context(), c, "saves", nil, snakepit.Session("plain")); err != nil || got != 2 { // One is the trial.
 				t.Errorf("the state counts %d saves, %v", got, err)
 			}
 
@@ -210,7 +210,12 @@ func TestSlowSaveHookInAnUpgradeHarmsNoOtherSessionOrPool(t *testing.T) {
 				p.awaitFile(t, "begun-block")
 			}
 			configure("new")
-			defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--data-dir", data, "-o", "json"))["pid"])
+			defer p.stopHost(t, decode[map[string]int](t, p.must(t, "upgrade", "--force", "--data-dir", data, "-o", "json"))["pid"])
+			for _, id := range []string{"ann", "bob", "eve"} {
+				if _, err := c.AcceptSessionLoss(t.Context(), id); err != nil {
+					t.Fatal(err)
+				}
+			}
 			if got := countAll(); !slices.Equal(got, []int{-99, 2, 2}) {
 				t.Errorf("the sessions count %v", got)
 			}
@@ -408,7 +413,7 @@ func TestStopDuringTheSaveHooksOfAnUpgradeLetsThemEnd(t *testing.T) {
 	new(carriedSessions).count(t, dial(t, s))
 	writePool(t, file, host, "adapter: carrying.py, pool_size: 1, env: {Q: new}")
 	var upgrading sync.WaitGroup
-	upgrading.Go(func() { p.run(t, "upgrade", "--data-dir", data) }) // It fails with the stop.
+	upgrading.Go(func() { p.run(t, "upgrade", "--force", "--data-dir", data) }) // It runs no trial of the hooks, and fails with the stop.
 	p.awaitFile(t, "begun-save")
 	defer time.AfterFunc(time.Second, release).Stop()
 	s.stop(t, syscall.SIGTERM)
@@ -445,6 +450,9 @@ func TestKillForAnOverdueCallOfAnUpgradeComesAfterOtherSessionsCheckpoints(t *te
 			want := "kept, with a loss" // Its hooks had no slot.
 			if c.slots == "2" {
 				want = "kept"
+			}
+			if hadLoss, err := caller.AcceptSessionLoss(t.Context(), "memory"); err != nil || hadLoss != (want != "kept") {
+				t.Errorf("the session had a loss to accept: %t, %v", hadLoss, err)
 			}
 			if got, err := snakepit.Call[string](t.Context(), caller, "memory", nil, snakepit.Session("memory")); err != nil || got != want {
 				t.Errorf("the memory is %s, %v", got, err)

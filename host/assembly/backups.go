@@ -125,9 +125,9 @@ func (b *backupWriter) write(ctx context.Context, w io.Writer, withMemory bool) 
 	}
 	w = jobstore.ReleaseAtWrite(w, release)
 	if !withMemory {
-		return b.registry.BackupWith(ctx, w, nil)
+		return b.registry.BackupWith(ctx, w, nil, nil)
 	}
-	report, err := b.registry.BackupWith(ctx, w, b.memory)
+	report, err := b.registry.BackupWith(ctx, w, b.memory, b.engine.SaveForBackup)
 	if report.Lacking > 0 {
 		b.logger.Named("backups").Error("a backup lacks the memory of sessions", "sessions", report.Lacking, "reasons", strings.Join(report.Reasons, "; "))
 	}

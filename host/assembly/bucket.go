@@ -42,7 +42,7 @@ func (b *backupWriter) newBucketWriter(s3 bucket.Driver, deploys *deploy.Reconci
 		options.Encryption, options.KMSKey = knobs.BackupEncryption, knobs.BackupKMSKey
 	}
 	return bucket.NewWriter(bucket.Config{
-		Driver: s3, Registry: b.registry, Source: bucketSource{deploys, b.registry, b.memory},
+		Driver: s3, Registry: b.registry, Source: bucketSource{deploys, b.registry, b.memory, b.engine.SaveForBackup},
 		WithJobs: b.withJobStore, HoldJobs: b.jobs.HoldForBackup,
 		Node: cmp.Or(knobs.Node, defaults.Node), Log: b.logger.Named("backups"),
 		Dir: dir, Interval: knobs.BackupInterval, Keep: knobs.BackupKeep, Memory: knobs.BackupMemory, Options: options,
@@ -91,6 +91,7 @@ type bucketSource struct {
 
 	registry *cluster.Node
 	memory   *memorystore.Store
+	save     checkpoint.SaveHookFunc
 }
 
 // Identity implements bucket.Source.
@@ -102,7 +103,7 @@ func (s bucketSource) Identity() (id string, generation uint64) {
 // WriteRegistry implements bucket.Source.
 func (s bucketSource) WriteRegistry(ctx context.Context, w io.Writer, memory checkpoint.Sink) (checkpoint.BackupReport, error) {
 	if memory == nil {
-		return s.registry.BackupWith(ctx, w, nil)
+		return s.registry.BackupWith(ctx, w, nil, nil)
 	}
-	return s.registry.BackupWith(ctx, w, s.memory.ExportingTo(memory))
+	return s.registry.BackupWith(ctx, w, s.memory.ExportingTo(memory), s.save)
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/doors/web"
 	"github.com/snakepit-go/snakepit/host/internal/engine/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/logging"
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/internal/discover"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
@@ -156,7 +157,7 @@ func (h *Host) awaitPredecessor(ctx context.Context) error {
 	if h.inherited == nil {
 		return nil
 	}
-	checks := upgradeChecks{inherited: h.inherited, set: &h.set, dirs: h.dirs, logger: h.logger}
+	checks := upgradeChecks{inherited: h.inherited, set: &h.set, dirs: h.dirs, logger: h.logger, isForced: adaptercode.TakeForce(h.dirs.Data())}
 	if err := checks.run(ctx, h.mayHandPortOn()); err != nil {
 		return errors.Join(err, h.inherited.Listener.Close())
 	}

@@ -38,6 +38,7 @@ var leastRoles = map[access.Role][]string{
 		"Host/Call", "Host/Stream", "Host/CloseSession", "Host/CopySession", "POST /v1/sessions/{session}/copy",
 	},
 	"operate": {
+		"Host/AcceptSessionLoss",
 		"Host/CloseIdleSession",
 		"GET /v1/crashes", "PATCH /v1/pools/{pool}", "POST /v1/pools/{pool}/reload", "GET /v1/workers/{worker}/stacks", "POST /v1/workers/{worker}/drain",
 		"POST /v1/workers/{worker}/kill", "POST /v1/sessions/{session}/move", "GET /v1/activity/errors", "GET /v1/activity/logs",

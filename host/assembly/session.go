@@ -35,3 +35,11 @@ func (h *Host) TerminateSession(ctx context.Context, id string) error {
 func (h *Host) CopySession(ctx context.Context, from, to string) error {
 	return h.caller.CopySession(ctx, from, to)
 }
+
+// AcceptSessionLoss lets a session go on that has lost its save hook's result, and reports whether it had such a loss.
+func (h *Host) AcceptSessionLoss(ctx context.Context, id string) (hadLoss bool, err error) {
+	if err := h.refuseEnded(); err != nil {
+		return false, err
+	}
+	return h.engine.AcceptSessionLoss(ctx, driver.SessionID(id))
+}

@@ -27,7 +27,8 @@ const successorGrace = 30 * time.Second
 // this host ends only when its own HTTP connections have.
 //
 // Errors: invalid_config for a host without a data directory, an API or a Successor;
-// conflict while another upgrade runs; start_failed when the new process gives up;
+// conflict while another upgrade runs, and if a save hook fails on a worker that the upgrade would end;
+// start_failed when the new process gives up;
 // version_mismatch when its program is too old for the registry. After an error this host goes
 // on as before.
 func (h *Host) Upgrade(ctx context.Context) (pid int, err error) {
@@ -115,6 +116,7 @@ func (u *upgrader) startSuccessor(ctx context.Context) (*upgrade.Successor, erro
 	defer u.starting.Unlock()
 	ctx, release := h.stop.untilShutdown(ctx)
 	defer release()
+	isForced := adaptercode.IsForced(h.dirs.Data()) // The new process removes the request.
 	next, err := upgrade.Start(ctx, upgrade.Handover{Listener: h.listener, Shared: h.shared, Probes: h.probes.Listener(), Locks: h.dirs.Locks()}, h.cfg.Successor)
 	if err != nil && h.stop.hasBegun() {
 		return nil, errdefs.New(errdefs.Draining, "this host was told to stop: no process takes over")
@@ -129,6 +131,12 @@ func (u *upgrader) startSuccessor(ctx context.Context) (*upgrade.Successor, erro
 	if err := u.awaitJobsOf(ctx, u.outdatedPools(next)); err != nil {
 		next.End()
 		return nil, err
+	}
+	if !isForced {
+		if err := h.engine.Handover().CheckSaves(ctx, u.outdatedPools(next)); err != nil {
+			next.End()
+			return nil, err
+		}
 	}
 	return next, h.http.preparePort(ctx, next)
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -26,6 +27,7 @@ type upgradeChecks struct {
 	set       *settings
 	dirs      *datadir.Dirs
 	logger    hclog.Logger
+	isForced  bool // a trial's failure that the old workers may have caused doesn't end the upgrade
 }
 
 // run returns the first failure. wantsPort says whether this host can take an HTTP port over.
@@ -77,7 +79,7 @@ func (c *upgradeChecks) askForPort(ctx context.Context, wantsPort bool) error {
 }
 
 // tryChangedPools tries a worker of each pool for which the predecessor has none that this host would keep. It
-// fails for broken code, while the predecessor still serves.
+// fails for a worker that doesn't start, while the predecessor still serves.
 func (c *upgradeChecks) tryChangedPools(ctx context.Context) error {
 	running, err := peekAtLedger(c.dirs.Ledger())
 	if err != nil {
@@ -103,7 +105,7 @@ func (c *upgradeChecks) tryChangedPools(ctx context.Context) error {
 	return nil
 }
 
-// tryBeforeUpgrade returns a warning for a failure that the old workers may have caused.
+// tryBeforeUpgrade returns a warning for a failure that a forced upgrade passes over.
 func (c *upgradeChecks) tryBeforeUpgrade(ctx context.Context, spec driver.Spec) (warning string, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -116,13 +118,18 @@ func (c *upgradeChecks) tryBeforeUpgrade(ctx context.Context, spec driver.Spec) 
 	switch {
 	case ctx.Err() != nil:
 		return "", context.Cause(ctx)
-	case adaptercode.IsBroken(err):
-		c.logger.Error("the upgrade ends, since a pool's workers can't start", "pool", spec.Pool, "error", err)
-		c.inherited.Refuse(spec.Pool, errdefs.Of(err))
-		return "", err
-	case err != nil:
-		const text = "a worker of pool %s hasn't started on trial; the upgrade goes on, since the old workers may be the cause: %s"
+	case err == nil:
+		return "", nil
+	case c.isForced && !adaptercode.IsBroken(err):
+		const text = "a worker of pool %s hasn't started on trial; the upgrade goes on, since it's forced: %s"
 		return fmt.Sprintf(text, spec.Pool, errdefs.Of(err).Message), nil
 	}
-	return "", nil
+	c.logger.Error("the upgrade ends, since a pool's workers can't start", "pool", spec.Pool, "error", err)
+	refusal := *errdefs.Of(err)
+	if !adaptercode.IsBroken(err) {
+		const advice = "the trial gets no GPU; if the worker only lacks that, or a port or a lock that the old workers hold, run `snakepit upgrade --force`"
+		refusal.Hint = strings.TrimPrefix(refusal.Hint+"; "+advice, "; ")
+	}
+	c.inherited.Refuse(spec.Pool, &refusal)
+	return "", err
 }

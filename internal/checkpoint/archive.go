@@ -43,6 +43,6 @@ type Imported struct {
 // BackupReport says what a backup has of the sessions' memory.
 type BackupReport struct {
 	Included int      // sessions whose checkpoint is in the backup
-	Lacking  int      // sessions that have a checkpoint, which isn't in the backup
+	Lacking  int      // sessions whose checkpoint, or whose save hook's result, isn't in the backup
 	Reasons  []string // for the first of those, if the backup was to include memory; each names its session
 }

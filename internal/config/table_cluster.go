@@ -77,7 +77,7 @@ func clusterKnobs() []Knob {
 		},
 		{
 			Name: "move_without_save", Kind: Bool, Default: "false", Scope: OfHost, Layer: layer, Effect: ByRestart,
-			Text: "If on_session_save fails, or exceeds save_timeout or max_saved, a reload, `sessions move` and `cluster rebalance`, `drain` and `leave` move the session all the same, and on_session_restore gets saved=None. Otherwise they fail, and the session stays in its worker.",
+			Text: "If on_session_save fails, or exceeds save_timeout or max_saved, a reload, `sessions move` and `cluster rebalance`, `drain` and `leave` move the session all the same, and on_session_restore gets saved=None. So it does after an upgrade or a stop. Otherwise those commands and an upgrade fail, and the session stays in its worker; after a stop its calls fail until `sessions accept-loss`.",
 			slot: in(func(s *Settings) *bool { return &s.MoveWithoutSave }),
 		},
 		{

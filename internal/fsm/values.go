@@ -38,6 +38,19 @@ func (s *state) setState(c *snakepitv1.SetState, at position) Outcome {
 	return Outcome{Version: at.epoch}
 }
 
+// WithUnsavedMark returns a session's row with driver.UnsavedKey, for a backup. It returns row itself if the session's
+// state has no room for that key.
+func WithUnsavedMark(row *Session) *Session {
+	mark := driver.UnsavedMark()
+	values, err := changed(row.Values, []*snakepitv1.StateChange{{Key: mark.Key, Value: mark.Value}}, row.Epoch)
+	if err != nil {
+		return row
+	}
+	marked := *row
+	marked.Values = values
+	return &marked
+}
+
 // changed is a session's state after changes. All of them are made, or none.
 func changed(values map[string]Value, changes []*snakepitv1.StateChange, version uint64) (map[string]Value, *errdefs.Error) {
 	next := maps.Clone(values)

@@ -37,6 +37,8 @@ type Host interface {
 	Session(ctx context.Context, id string) (SessionDetails, error)
 	// CloseIdleSession ends a session that has had no call for the time idle, and reports whether it has ended.
 	CloseIdleSession(ctx context.Context, id string, idle time.Duration) (hasEnded bool, _ error)
+	// AcceptSessionLoss lets a session go on that has lost its save hook's result, and reports whether it had such a loss.
+	AcceptSessionLoss(ctx context.Context, id string) (hadLoss bool, _ error)
 	// CopySession opens the session to as a copy of the session from.
 	CopySession(ctx context.Context, from, to string) error
 	// CloseSession ends a session once its calls have ended.
@@ -91,6 +93,7 @@ type Invocation struct {
 	Priority            int
 	ID                  string // an idempotency key; empty: none
 	Concurrent          bool   // of a session that it opens
+	MustExist           bool   // it doesn't open its session
 	Declared            bool   // the serializers that are only for JSON run too
 	Metadata            map[string]string
 	// OnProgress gets the tool's reports, from the goroutine that reads the call.
@@ -104,6 +107,9 @@ func (inv Invocation) options() []snakepit.CallOption {
 	}
 	if inv.Concurrent {
 		all = append(all, snakepit.Concurrent())
+	}
+	if inv.MustExist {
+		all = append(all, snakepit.MustExist())
 	}
 	if inv.Declared {
 		all = append(all, snakepit.Declared())

@@ -25,6 +25,7 @@ func (h ForMCP) Tools(ctx context.Context) (all []driver.OfferedTool, err error)
 // Run implements assembly.MCPHost.
 func (h ForMCP) Run(ctx context.Context, r driver.Request, each func(driver.Message) error) error {
 	inv := Invocation{Tool: r.Tool, Pool: r.Pool, Session: string(r.Session), Concurrent: r.Concurrent, Declared: r.Declared, Metadata: r.Metadata, ID: r.CallID}
+	inv.MustExist = r.MustExist
 	inv.OnProgress = func(p snakepit.Progress) {
 		_ = each(driver.Message{Progress: new(driver.Progress(p))}) // it may be dropped
 	}

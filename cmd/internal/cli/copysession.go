@@ -20,7 +20,8 @@ func (p *program) sessionsCopyCommand() *cobra.Command {
 		Short: "Open a session as a copy of another",
 		Long: `Open the session TO with the settings, the state and the memory of the session FROM. From then on the
 two are independent. The copy shares the stored chunks of FROM, so it takes no further room until it
-changes. You can ask any node.
+changes. If the adapter has on_session_save, the hook runs for FROM, and TO is restored from its result.
+You can ask any node.
 
 The earlier calls of FROM finish first, and are in the copy. If they take longer than the pool's
 queue_timeout, nothing is copied, and the command fails. It also fails if TO is open.`,

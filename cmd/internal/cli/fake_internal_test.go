@@ -310,6 +310,8 @@ func (h *fakeHost) KillWorker(_ context.Context, id string) error {
 	return h.err
 }
 
+func (*fakeHost) AcceptSessionLoss(context.Context, string) (bool, error) { return true, nil }
+
 func (*fakeHost) CopySession(_ context.Context, from, _ string) error {
 	return errdefs.New(errdefs.SessionNotFound, "no session %q", from)
 }

@@ -33,7 +33,7 @@ It also shows a checkpoint that can't be loaded.`,
 	}, func(ctx context.Context, _ []string) error {
 		return p.readRegistry(ctx, func(ctx context.Context, e backend.Host) error { return p.sessions(ctx, e, pool) })
 	})
-	cmd.AddCommand(p.sessionsShowCommand(), p.sessionsCloseCommand(), p.sessionsCopyCommand(), p.sessionsMoveCommand(), p.sessionsRestoreCommand())
+	cmd.AddCommand(p.sessionsShowCommand(), p.sessionsCloseCommand(), p.sessionsAcceptLossCommand(), p.sessionsCopyCommand(), p.sessionsMoveCommand(), p.sessionsRestoreCommand())
 	cmd.Flags().StringVar(&pool, "pool", "", "only the sessions of pool `P`")
 	complete(cmd, "pool", p.completePool)
 	return cmd

@@ -14,8 +14,9 @@ import (
 )
 
 func (p *program) upgradeCommand() *cobra.Command {
-	return p.command(&cobra.Command{
-		Use:   "upgrade",
+	var isForced bool
+	cmd := p.command(&cobra.Command{
+		Use:   "upgrade [--force]",
 		Short: "Let a new process take over the running host",
 		Long: `Start a new process of the host, and let it take over. The new process runs the program at the same
 path, which may now be a newer version, with the same command line, environment and data directory.
@@ -23,9 +24,14 @@ path, which may now be a newer version, with the same command line, environment 
 Workers keep their memory, and sessions keep their state. New calls of Go clients and commands wait
 for the new process, and their running calls are resumed by it. A call that can't be resumed may
 finish within the knob upgrade_wait. The HTTP port refuses no request, and the old process stays until
-its last HTTP connection has ended. If the new process can't take over, for example because its
-configuration is wrong or a changed pool has a syntax error, a missing module or a missing class, the
-command fails and nothing changes.
+its last HTTP connection has ended.
+
+The command fails, and nothing changes, if the new process can't take over: its configuration is wrong,
+a trial worker of a changed pool doesn't start, or on_session_save fails in a worker that has to end.
+The trial worker gets no GPU, and runs beside the old workers. So pass --force for a pool that needs a
+GPU, or a port that its old workers hold. If its workers then can't start, no host is left. --force also
+gives up what a failing on_session_save keeps. It never passes over a syntax error, a missing module or
+class, or a tool that the SDK refuses.
 
 If the new process has to build a Python environment, the command waits for that, and the running
 host goes on serving. It also waits so for the running stored jobs of each pool that has changed, and
@@ -36,7 +42,11 @@ upgrade too.`,
 		Example:           `  snakepit upgrade`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
-	}, func(ctx context.Context, _ []string) error { return p.withHost(ctx, p.upgrade) })
+	}, func(ctx context.Context, _ []string) error {
+		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.upgrade(ctx, e, isForced) })
+	})
+	cmd.Flags().BoolVar(&isForced, "force", false, "go on although a trial worker or a save hook fails")
+	return cmd
 }
 
 // upgraded is what `upgrade` has done.
@@ -45,10 +55,19 @@ type upgraded struct {
 	PID    int `json:"pid" doc:"process id of the new host"`
 }
 
-func (p *program) upgrade(ctx context.Context, e backend.Host) error {
+func (p *program) upgrade(ctx context.Context, e backend.Host, isForced bool) error {
 	before, err := e.Status(ctx)
 	if err != nil {
 		return err
+	}
+	if isForced && before.DataDir != "" { // A host without a data directory refuses any upgrade.
+		undo, err := adaptercode.Force(before.DataDir)
+		if err != nil {
+			e := errdefs.Wrap(errdefs.PermissionDenied, err, "--force can't write to the host's data directory, and no upgrade has begun")
+			e.Hint = "run the command on the host's machine, as the host's user"
+			return e
+		}
+		defer undo()
 	}
 	stopShowing := p.showBuilds(ctx, e)
 	pid, err := e.Upgrade(ctx)

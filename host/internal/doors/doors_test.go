@@ -30,6 +30,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
 	"github.com/snakepit-go/snakepit/host/internal/hosttest"
 	"github.com/snakepit-go/snakepit/internal/calls"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/driver/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -125,7 +126,7 @@ func only(fields []string) (r driver.Request) {
 // node is a host whose only tool and session are on another node. So it forwards each request as it has
 // arrived, to Open.
 type node struct {
-	driver.Peers
+	checkpoint.SessionPeers
 
 	engine    *host.Host
 	address   string

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
@@ -204,6 +205,17 @@ func (p Peers) AnnounceSession(ctx context.Context, node string, id driver.Sessi
 		return err
 	}
 	return engine.ExpectSession(id)
+}
+
+// SaveSession implements checkpoint.SessionPeers.
+func (p Peers) SaveSession(ctx context.Context, node string, id driver.SessionID) (checkpoint.Record, error) {
+	_, engine, _, err := p.node.reach(ctx, node)
+	if err != nil {
+		return checkpoint.Record{}, err
+	}
+	there, end := detached(ctx)
+	defer end(nil)
+	return engine.SaveSession(there, id)
 }
 
 // CopySession implements driver.Peers.

@@ -3511,6 +3511,98 @@ func (x *CloseIdleSessionResponse) GetClosed() bool {
 	return false
 }
 
+// AcceptSessionLossRequest names a session.
+type AcceptSessionLossRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session's id.
+	Session       string `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcceptSessionLossRequest) Reset() {
+	*x = AcceptSessionLossRequest{}
+	mi := &file_snakepit_v1_host_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcceptSessionLossRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcceptSessionLossRequest) ProtoMessage() {}
+
+func (x *AcceptSessionLossRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_host_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcceptSessionLossRequest.ProtoReflect.Descriptor instead.
+func (*AcceptSessionLossRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *AcceptSessionLossRequest) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+// AcceptSessionLossResponse says that the session takes calls.
+type AcceptSessionLossResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session had a loss to accept.
+	HadLoss       bool `protobuf:"varint,1,opt,name=had_loss,json=hadLoss,proto3" json:"had_loss,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcceptSessionLossResponse) Reset() {
+	*x = AcceptSessionLossResponse{}
+	mi := &file_snakepit_v1_host_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcceptSessionLossResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcceptSessionLossResponse) ProtoMessage() {}
+
+func (x *AcceptSessionLossResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_host_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcceptSessionLossResponse.ProtoReflect.Descriptor instead.
+func (*AcceptSessionLossResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *AcceptSessionLossResponse) GetHadLoss() bool {
+	if x != nil {
+		return x.HadLoss
+	}
+	return false
+}
+
 // CopySessionRequest copies a session.
 type CopySessionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3526,7 +3618,7 @@ type CopySessionRequest struct {
 
 func (x *CopySessionRequest) Reset() {
 	*x = CopySessionRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[39]
+	mi := &file_snakepit_v1_host_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3538,7 +3630,7 @@ func (x *CopySessionRequest) String() string {
 func (*CopySessionRequest) ProtoMessage() {}
 
 func (x *CopySessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[39]
+	mi := &file_snakepit_v1_host_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3551,7 +3643,7 @@ func (x *CopySessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopySessionRequest.ProtoReflect.Descriptor instead.
 func (*CopySessionRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{39}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *CopySessionRequest) GetSession() string {
@@ -3584,7 +3676,7 @@ type CopySessionResponse struct {
 
 func (x *CopySessionResponse) Reset() {
 	*x = CopySessionResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[40]
+	mi := &file_snakepit_v1_host_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3596,7 +3688,7 @@ func (x *CopySessionResponse) String() string {
 func (*CopySessionResponse) ProtoMessage() {}
 
 func (x *CopySessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[40]
+	mi := &file_snakepit_v1_host_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3609,7 +3701,7 @@ func (x *CopySessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopySessionResponse.ProtoReflect.Descriptor instead.
 func (*CopySessionResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{40}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{42}
 }
 
 // UpgradeRequest asks a host to let a new process take over.
@@ -3621,7 +3713,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[41]
+	mi := &file_snakepit_v1_host_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3633,7 +3725,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[41]
+	mi := &file_snakepit_v1_host_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3646,7 +3738,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{41}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{43}
 }
 
 // UpgradeResponse says who takes over.
@@ -3660,7 +3752,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[42]
+	mi := &file_snakepit_v1_host_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3672,7 +3764,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[42]
+	mi := &file_snakepit_v1_host_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3685,7 +3777,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{42}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *UpgradeResponse) GetPid() int32 {
@@ -3706,7 +3798,7 @@ type ReloadRequest struct {
 
 func (x *ReloadRequest) Reset() {
 	*x = ReloadRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[43]
+	mi := &file_snakepit_v1_host_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3718,7 +3810,7 @@ func (x *ReloadRequest) String() string {
 func (*ReloadRequest) ProtoMessage() {}
 
 func (x *ReloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[43]
+	mi := &file_snakepit_v1_host_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3731,7 +3823,7 @@ func (x *ReloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadRequest.ProtoReflect.Descriptor instead.
 func (*ReloadRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{43}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ReloadRequest) GetPool() string {
@@ -3760,7 +3852,7 @@ type ReloadResponse struct {
 
 func (x *ReloadResponse) Reset() {
 	*x = ReloadResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[44]
+	mi := &file_snakepit_v1_host_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3772,7 +3864,7 @@ func (x *ReloadResponse) String() string {
 func (*ReloadResponse) ProtoMessage() {}
 
 func (x *ReloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[44]
+	mi := &file_snakepit_v1_host_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3785,7 +3877,7 @@ func (x *ReloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadResponse.ProtoReflect.Descriptor instead.
 func (*ReloadResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{44}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ReloadResponse) GetPool() string {
@@ -3834,7 +3926,7 @@ type DrainWorkerRequest struct {
 
 func (x *DrainWorkerRequest) Reset() {
 	*x = DrainWorkerRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[45]
+	mi := &file_snakepit_v1_host_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3846,7 +3938,7 @@ func (x *DrainWorkerRequest) String() string {
 func (*DrainWorkerRequest) ProtoMessage() {}
 
 func (x *DrainWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[45]
+	mi := &file_snakepit_v1_host_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3859,7 +3951,7 @@ func (x *DrainWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainWorkerRequest.ProtoReflect.Descriptor instead.
 func (*DrainWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{45}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *DrainWorkerRequest) GetWorker() string {
@@ -3878,7 +3970,7 @@ type DrainWorkerResponse struct {
 
 func (x *DrainWorkerResponse) Reset() {
 	*x = DrainWorkerResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[46]
+	mi := &file_snakepit_v1_host_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3890,7 +3982,7 @@ func (x *DrainWorkerResponse) String() string {
 func (*DrainWorkerResponse) ProtoMessage() {}
 
 func (x *DrainWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[46]
+	mi := &file_snakepit_v1_host_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3903,7 +3995,7 @@ func (x *DrainWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainWorkerResponse.ProtoReflect.Descriptor instead.
 func (*DrainWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{46}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{48}
 }
 
 // KillWorkerRequest says which worker is to go.
@@ -3917,7 +4009,7 @@ type KillWorkerRequest struct {
 
 func (x *KillWorkerRequest) Reset() {
 	*x = KillWorkerRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[47]
+	mi := &file_snakepit_v1_host_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3929,7 +4021,7 @@ func (x *KillWorkerRequest) String() string {
 func (*KillWorkerRequest) ProtoMessage() {}
 
 func (x *KillWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[47]
+	mi := &file_snakepit_v1_host_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3942,7 +4034,7 @@ func (x *KillWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillWorkerRequest.ProtoReflect.Descriptor instead.
 func (*KillWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{47}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *KillWorkerRequest) GetWorker() string {
@@ -3961,7 +4053,7 @@ type KillWorkerResponse struct {
 
 func (x *KillWorkerResponse) Reset() {
 	*x = KillWorkerResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[48]
+	mi := &file_snakepit_v1_host_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3973,7 +4065,7 @@ func (x *KillWorkerResponse) String() string {
 func (*KillWorkerResponse) ProtoMessage() {}
 
 func (x *KillWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[48]
+	mi := &file_snakepit_v1_host_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3986,7 +4078,7 @@ func (x *KillWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillWorkerResponse.ProtoReflect.Descriptor instead.
 func (*KillWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{48}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{50}
 }
 
 // ReloadConfigRequest asks a host to read its configuration again.
@@ -3998,7 +4090,7 @@ type ReloadConfigRequest struct {
 
 func (x *ReloadConfigRequest) Reset() {
 	*x = ReloadConfigRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[49]
+	mi := &file_snakepit_v1_host_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4010,7 +4102,7 @@ func (x *ReloadConfigRequest) String() string {
 func (*ReloadConfigRequest) ProtoMessage() {}
 
 func (x *ReloadConfigRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[49]
+	mi := &file_snakepit_v1_host_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4023,7 +4115,7 @@ func (x *ReloadConfigRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadConfigRequest.ProtoReflect.Descriptor instead.
 func (*ReloadConfigRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{49}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{51}
 }
 
 // ReloadConfigResponse says what came of it.
@@ -4041,7 +4133,7 @@ type ReloadConfigResponse struct {
 
 func (x *ReloadConfigResponse) Reset() {
 	*x = ReloadConfigResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[50]
+	mi := &file_snakepit_v1_host_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4053,7 +4145,7 @@ func (x *ReloadConfigResponse) String() string {
 func (*ReloadConfigResponse) ProtoMessage() {}
 
 func (x *ReloadConfigResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[50]
+	mi := &file_snakepit_v1_host_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4066,7 +4158,7 @@ func (x *ReloadConfigResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadConfigResponse.ProtoReflect.Descriptor instead.
 func (*ReloadConfigResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{50}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ReloadConfigResponse) GetChanges() []*ConfigChange {
@@ -4110,7 +4202,7 @@ type ConfigChange struct {
 
 func (x *ConfigChange) Reset() {
 	*x = ConfigChange{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[51]
+	mi := &file_snakepit_v1_host_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4122,7 +4214,7 @@ func (x *ConfigChange) String() string {
 func (*ConfigChange) ProtoMessage() {}
 
 func (x *ConfigChange) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[51]
+	mi := &file_snakepit_v1_host_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4135,7 +4227,7 @@ func (x *ConfigChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigChange.ProtoReflect.Descriptor instead.
 func (*ConfigChange) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{51}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ConfigChange) GetPool() string {
@@ -4186,7 +4278,7 @@ type SetPoolOverridesRequest struct {
 
 func (x *SetPoolOverridesRequest) Reset() {
 	*x = SetPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[52]
+	mi := &file_snakepit_v1_host_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4198,7 +4290,7 @@ func (x *SetPoolOverridesRequest) String() string {
 func (*SetPoolOverridesRequest) ProtoMessage() {}
 
 func (x *SetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[52]
+	mi := &file_snakepit_v1_host_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4211,7 +4303,7 @@ func (x *SetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*SetPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{52}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SetPoolOverridesRequest) GetPool() string {
@@ -4241,7 +4333,7 @@ type SetPoolOverridesResponse struct {
 
 func (x *SetPoolOverridesResponse) Reset() {
 	*x = SetPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[53]
+	mi := &file_snakepit_v1_host_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4253,7 +4345,7 @@ func (x *SetPoolOverridesResponse) String() string {
 func (*SetPoolOverridesResponse) ProtoMessage() {}
 
 func (x *SetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[53]
+	mi := &file_snakepit_v1_host_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4266,7 +4358,7 @@ func (x *SetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*SetPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{53}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SetPoolOverridesResponse) GetKnobs() map[string]string {
@@ -4296,7 +4388,7 @@ type UnsetPoolOverridesRequest struct {
 
 func (x *UnsetPoolOverridesRequest) Reset() {
 	*x = UnsetPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[54]
+	mi := &file_snakepit_v1_host_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4308,7 +4400,7 @@ func (x *UnsetPoolOverridesRequest) String() string {
 func (*UnsetPoolOverridesRequest) ProtoMessage() {}
 
 func (x *UnsetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[54]
+	mi := &file_snakepit_v1_host_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4321,7 +4413,7 @@ func (x *UnsetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsetPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*UnsetPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{54}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *UnsetPoolOverridesRequest) GetPool() string {
@@ -4349,7 +4441,7 @@ type UnsetPoolOverridesResponse struct {
 
 func (x *UnsetPoolOverridesResponse) Reset() {
 	*x = UnsetPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[55]
+	mi := &file_snakepit_v1_host_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4361,7 +4453,7 @@ func (x *UnsetPoolOverridesResponse) String() string {
 func (*UnsetPoolOverridesResponse) ProtoMessage() {}
 
 func (x *UnsetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[55]
+	mi := &file_snakepit_v1_host_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4374,7 +4466,7 @@ func (x *UnsetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsetPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*UnsetPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{55}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *UnsetPoolOverridesResponse) GetKnobs() []string {
@@ -4393,7 +4485,7 @@ type ListPoolOverridesRequest struct {
 
 func (x *ListPoolOverridesRequest) Reset() {
 	*x = ListPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[56]
+	mi := &file_snakepit_v1_host_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4405,7 +4497,7 @@ func (x *ListPoolOverridesRequest) String() string {
 func (*ListPoolOverridesRequest) ProtoMessage() {}
 
 func (x *ListPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[56]
+	mi := &file_snakepit_v1_host_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4418,7 +4510,7 @@ func (x *ListPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{56}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{58}
 }
 
 // ListPoolOverridesResponse lists it.
@@ -4432,7 +4524,7 @@ type ListPoolOverridesResponse struct {
 
 func (x *ListPoolOverridesResponse) Reset() {
 	*x = ListPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[57]
+	mi := &file_snakepit_v1_host_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4444,7 +4536,7 @@ func (x *ListPoolOverridesResponse) String() string {
 func (*ListPoolOverridesResponse) ProtoMessage() {}
 
 func (x *ListPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[57]
+	mi := &file_snakepit_v1_host_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4457,7 +4549,7 @@ func (x *ListPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*ListPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{57}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ListPoolOverridesResponse) GetOverrides() []*PoolOverride {
@@ -4490,7 +4582,7 @@ type PoolOverride struct {
 
 func (x *PoolOverride) Reset() {
 	*x = PoolOverride{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[58]
+	mi := &file_snakepit_v1_host_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4502,7 +4594,7 @@ func (x *PoolOverride) String() string {
 func (*PoolOverride) ProtoMessage() {}
 
 func (x *PoolOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[58]
+	mi := &file_snakepit_v1_host_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4515,7 +4607,7 @@ func (x *PoolOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PoolOverride.ProtoReflect.Descriptor instead.
 func (*PoolOverride) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{58}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *PoolOverride) GetPool() string {
@@ -4876,7 +4968,11 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x17\n" +
 	"\aidle_us\x18\x02 \x01(\x04R\x06idleUs\"2\n" +
 	"\x18CloseIdleSessionResponse\x12\x16\n" +
-	"\x06closed\x18\x01 \x01(\bR\x06closed\"V\n" +
+	"\x06closed\x18\x01 \x01(\bR\x06closed\"4\n" +
+	"\x18AcceptSessionLossRequest\x12\x18\n" +
+	"\asession\x18\x01 \x01(\tR\asession\"6\n" +
+	"\x19AcceptSessionLossResponse\x12\x19\n" +
+	"\bhad_loss\x18\x01 \x01(\bR\ahadLoss\"V\n" +
 	"\x12CopySessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x16\n" +
@@ -4939,7 +5035,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x03own\x18\x04 \x01(\tR\x03own\x12\x19\n" +
 	"\bown_from\x18\x05 \x01(\tR\aownFrom\x12\x14\n" +
 	"\x05holds\x18\x06 \x01(\bR\x05holds\x12\x12\n" +
-	"\x04note\x18\a \x01(\tR\x04note2\xa6\x11\n" +
+	"\x04note\x18\a \x01(\tR\x04note2\x9a\x12\n" +
 	"\x04Host\x12W\n" +
 	"\x04Call\x12\x1c.snakepit.v1.HostCallRequest\x1a\x1d.snakepit.v1.HostCallResponse\"\x12\xaa\xa6\xaa\xbd\f\f\b\x03\x10\x01\x18\x03 \x02(\x010\x01\x12a\n" +
 	"\x06Stream\x12\x1e.snakepit.v1.HostStreamRequest\x1a\x1f.snakepit.v1.HostStreamResponse\"\x12\xaa\xa6\xaa\xbd\f\f\b\x03\x10\x01\x18\x03 \x02(\x010\x01(\x010\x01\x12V\n" +
@@ -4954,7 +5050,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\n" +
 	"GetSession\x12\x1e.snakepit.v1.GetSessionRequest\x1a\x1f.snakepit.v1.GetSessionResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x04\x10\x02\x18\x02 \x01\x12\x84\x01\n" +
 	"\fCloseSession\x12 .snakepit.v1.CloseSessionRequest\x1a!.snakepit.v1.CloseSessionResponse\"/\xaa\xa6\xaa\xbd\f)\b\x03\x10\x03\x18\x01 \x02(\x01B\x1dDELETE /v1/sessions/{session}\x12o\n" +
-	"\x10CloseIdleSession\x12$.snakepit.v1.CloseIdleSessionRequest\x1a%.snakepit.v1.CloseIdleSessionResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x04\x10\x02\x18\x01 \x02\x12\x84\x01\n" +
+	"\x10CloseIdleSession\x12$.snakepit.v1.CloseIdleSessionRequest\x1a%.snakepit.v1.CloseIdleSessionResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x04\x10\x02\x18\x01 \x02\x12r\n" +
+	"\x11AcceptSessionLoss\x12%.snakepit.v1.AcceptSessionLossRequest\x1a&.snakepit.v1.AcceptSessionLossResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x04\x10\x02\x18\x01 \x02\x12\x84\x01\n" +
 	"\vCopySession\x12\x1f.snakepit.v1.CopySessionRequest\x1a .snakepit.v1.CopySessionResponse\"2\xaa\xa6\xaa\xbd\f,\b\x03\x10\x03\x18\x03 \x02(\x01B POST /v1/sessions/{session}/copy\x12T\n" +
 	"\aUpgrade\x12\x1b.snakepit.v1.UpgradeRequest\x1a\x1c.snakepit.v1.UpgradeResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12c\n" +
 	"\fReloadConfig\x12 .snakepit.v1.ReloadConfigRequest\x1a!.snakepit.v1.ReloadConfigResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12\x87\x01\n" +
@@ -4978,7 +5075,7 @@ func file_snakepit_v1_host_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_host_proto_rawDescData
 }
 
-var file_snakepit_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 67)
+var file_snakepit_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
 var file_snakepit_v1_host_proto_goTypes = []any{
 	(*Invocation)(nil),                 // 0: snakepit.v1.Invocation
 	(*HostCallRequest)(nil),            // 1: snakepit.v1.HostCallRequest
@@ -5019,88 +5116,90 @@ var file_snakepit_v1_host_proto_goTypes = []any{
 	(*CloseSessionResponse)(nil),       // 36: snakepit.v1.CloseSessionResponse
 	(*CloseIdleSessionRequest)(nil),    // 37: snakepit.v1.CloseIdleSessionRequest
 	(*CloseIdleSessionResponse)(nil),   // 38: snakepit.v1.CloseIdleSessionResponse
-	(*CopySessionRequest)(nil),         // 39: snakepit.v1.CopySessionRequest
-	(*CopySessionResponse)(nil),        // 40: snakepit.v1.CopySessionResponse
-	(*UpgradeRequest)(nil),             // 41: snakepit.v1.UpgradeRequest
-	(*UpgradeResponse)(nil),            // 42: snakepit.v1.UpgradeResponse
-	(*ReloadRequest)(nil),              // 43: snakepit.v1.ReloadRequest
-	(*ReloadResponse)(nil),             // 44: snakepit.v1.ReloadResponse
-	(*DrainWorkerRequest)(nil),         // 45: snakepit.v1.DrainWorkerRequest
-	(*DrainWorkerResponse)(nil),        // 46: snakepit.v1.DrainWorkerResponse
-	(*KillWorkerRequest)(nil),          // 47: snakepit.v1.KillWorkerRequest
-	(*KillWorkerResponse)(nil),         // 48: snakepit.v1.KillWorkerResponse
-	(*ReloadConfigRequest)(nil),        // 49: snakepit.v1.ReloadConfigRequest
-	(*ReloadConfigResponse)(nil),       // 50: snakepit.v1.ReloadConfigResponse
-	(*ConfigChange)(nil),               // 51: snakepit.v1.ConfigChange
-	(*SetPoolOverridesRequest)(nil),    // 52: snakepit.v1.SetPoolOverridesRequest
-	(*SetPoolOverridesResponse)(nil),   // 53: snakepit.v1.SetPoolOverridesResponse
-	(*UnsetPoolOverridesRequest)(nil),  // 54: snakepit.v1.UnsetPoolOverridesRequest
-	(*UnsetPoolOverridesResponse)(nil), // 55: snakepit.v1.UnsetPoolOverridesResponse
-	(*ListPoolOverridesRequest)(nil),   // 56: snakepit.v1.ListPoolOverridesRequest
-	(*ListPoolOverridesResponse)(nil),  // 57: snakepit.v1.ListPoolOverridesResponse
-	(*PoolOverride)(nil),               // 58: snakepit.v1.PoolOverride
-	nil,                                // 59: snakepit.v1.Invocation.MetadataEntry
-	nil,                                // 60: snakepit.v1.ServeCall.MetadataEntry
-	nil,                                // 61: snakepit.v1.StatusResponse.RefusedEntry
-	nil,                                // 62: snakepit.v1.PoolStatus.ErrorsEntry
-	nil,                                // 63: snakepit.v1.PoolStatus.RecycledEntry
-	nil,                                // 64: snakepit.v1.PoolStatus.OverridesEntry
-	nil,                                // 65: snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	nil,                                // 66: snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	(*Progress)(nil),                   // 67: snakepit.v1.Progress
-	(*Tool)(nil),                       // 68: snakepit.v1.Tool
-	(*Error)(nil),                      // 69: snakepit.v1.Error
-	(*timestamppb.Timestamp)(nil),      // 70: google.protobuf.Timestamp
-	(*DeployState)(nil),                // 71: snakepit.v1.DeployState
+	(*AcceptSessionLossRequest)(nil),   // 39: snakepit.v1.AcceptSessionLossRequest
+	(*AcceptSessionLossResponse)(nil),  // 40: snakepit.v1.AcceptSessionLossResponse
+	(*CopySessionRequest)(nil),         // 41: snakepit.v1.CopySessionRequest
+	(*CopySessionResponse)(nil),        // 42: snakepit.v1.CopySessionResponse
+	(*UpgradeRequest)(nil),             // 43: snakepit.v1.UpgradeRequest
+	(*UpgradeResponse)(nil),            // 44: snakepit.v1.UpgradeResponse
+	(*ReloadRequest)(nil),              // 45: snakepit.v1.ReloadRequest
+	(*ReloadResponse)(nil),             // 46: snakepit.v1.ReloadResponse
+	(*DrainWorkerRequest)(nil),         // 47: snakepit.v1.DrainWorkerRequest
+	(*DrainWorkerResponse)(nil),        // 48: snakepit.v1.DrainWorkerResponse
+	(*KillWorkerRequest)(nil),          // 49: snakepit.v1.KillWorkerRequest
+	(*KillWorkerResponse)(nil),         // 50: snakepit.v1.KillWorkerResponse
+	(*ReloadConfigRequest)(nil),        // 51: snakepit.v1.ReloadConfigRequest
+	(*ReloadConfigResponse)(nil),       // 52: snakepit.v1.ReloadConfigResponse
+	(*ConfigChange)(nil),               // 53: snakepit.v1.ConfigChange
+	(*SetPoolOverridesRequest)(nil),    // 54: snakepit.v1.SetPoolOverridesRequest
+	(*SetPoolOverridesResponse)(nil),   // 55: snakepit.v1.SetPoolOverridesResponse
+	(*UnsetPoolOverridesRequest)(nil),  // 56: snakepit.v1.UnsetPoolOverridesRequest
+	(*UnsetPoolOverridesResponse)(nil), // 57: snakepit.v1.UnsetPoolOverridesResponse
+	(*ListPoolOverridesRequest)(nil),   // 58: snakepit.v1.ListPoolOverridesRequest
+	(*ListPoolOverridesResponse)(nil),  // 59: snakepit.v1.ListPoolOverridesResponse
+	(*PoolOverride)(nil),               // 60: snakepit.v1.PoolOverride
+	nil,                                // 61: snakepit.v1.Invocation.MetadataEntry
+	nil,                                // 62: snakepit.v1.ServeCall.MetadataEntry
+	nil,                                // 63: snakepit.v1.StatusResponse.RefusedEntry
+	nil,                                // 64: snakepit.v1.PoolStatus.ErrorsEntry
+	nil,                                // 65: snakepit.v1.PoolStatus.RecycledEntry
+	nil,                                // 66: snakepit.v1.PoolStatus.OverridesEntry
+	nil,                                // 67: snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	nil,                                // 68: snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	(*Progress)(nil),                   // 69: snakepit.v1.Progress
+	(*Tool)(nil),                       // 70: snakepit.v1.Tool
+	(*Error)(nil),                      // 71: snakepit.v1.Error
+	(*timestamppb.Timestamp)(nil),      // 72: google.protobuf.Timestamp
+	(*DeployState)(nil),                // 73: snakepit.v1.DeployState
 }
 var file_snakepit_v1_host_proto_depIdxs = []int32{
-	59, // 0: snakepit.v1.Invocation.metadata:type_name -> snakepit.v1.Invocation.MetadataEntry
+	61, // 0: snakepit.v1.Invocation.metadata:type_name -> snakepit.v1.Invocation.MetadataEntry
 	0,  // 1: snakepit.v1.HostCallRequest.invocation:type_name -> snakepit.v1.Invocation
 	4,  // 2: snakepit.v1.HostStreamRequest.open:type_name -> snakepit.v1.HostStreamOpen
 	0,  // 3: snakepit.v1.HostStreamOpen.invocation:type_name -> snakepit.v1.Invocation
-	67, // 4: snakepit.v1.HostStreamResponse.progress:type_name -> snakepit.v1.Progress
+	69, // 4: snakepit.v1.HostStreamResponse.progress:type_name -> snakepit.v1.Progress
 	7,  // 5: snakepit.v1.ServeRequest.offer:type_name -> snakepit.v1.HostTool
 	8,  // 6: snakepit.v1.ServeRequest.result:type_name -> snakepit.v1.ServeResult
-	68, // 7: snakepit.v1.HostTool.tool:type_name -> snakepit.v1.Tool
-	69, // 8: snakepit.v1.ServeResult.error:type_name -> snakepit.v1.Error
+	70, // 7: snakepit.v1.HostTool.tool:type_name -> snakepit.v1.Tool
+	71, // 8: snakepit.v1.ServeResult.error:type_name -> snakepit.v1.Error
 	11, // 9: snakepit.v1.ServeResponse.call:type_name -> snakepit.v1.ServeCall
 	10, // 10: snakepit.v1.ServeResponse.refused:type_name -> snakepit.v1.OfferRefused
-	69, // 11: snakepit.v1.OfferRefused.error:type_name -> snakepit.v1.Error
-	60, // 12: snakepit.v1.ServeCall.metadata:type_name -> snakepit.v1.ServeCall.MetadataEntry
-	70, // 13: snakepit.v1.StatusResponse.started_at:type_name -> google.protobuf.Timestamp
+	71, // 11: snakepit.v1.OfferRefused.error:type_name -> snakepit.v1.Error
+	62, // 12: snakepit.v1.ServeCall.metadata:type_name -> snakepit.v1.ServeCall.MetadataEntry
+	72, // 13: snakepit.v1.StatusResponse.started_at:type_name -> google.protobuf.Timestamp
 	16, // 14: snakepit.v1.StatusResponse.pools:type_name -> snakepit.v1.PoolStatus
-	61, // 15: snakepit.v1.StatusResponse.refused:type_name -> snakepit.v1.StatusResponse.RefusedEntry
-	71, // 16: snakepit.v1.StatusResponse.deployed:type_name -> snakepit.v1.DeployState
-	62, // 17: snakepit.v1.PoolStatus.errors:type_name -> snakepit.v1.PoolStatus.ErrorsEntry
+	63, // 15: snakepit.v1.StatusResponse.refused:type_name -> snakepit.v1.StatusResponse.RefusedEntry
+	73, // 16: snakepit.v1.StatusResponse.deployed:type_name -> snakepit.v1.DeployState
+	64, // 17: snakepit.v1.PoolStatus.errors:type_name -> snakepit.v1.PoolStatus.ErrorsEntry
 	17, // 18: snakepit.v1.PoolStatus.queue_time:type_name -> snakepit.v1.Histogram
 	17, // 19: snakepit.v1.PoolStatus.run_time:type_name -> snakepit.v1.Histogram
 	19, // 20: snakepit.v1.PoolStatus.breaker:type_name -> snakepit.v1.Breaker
-	63, // 21: snakepit.v1.PoolStatus.recycled:type_name -> snakepit.v1.PoolStatus.RecycledEntry
+	65, // 21: snakepit.v1.PoolStatus.recycled:type_name -> snakepit.v1.PoolStatus.RecycledEntry
 	20, // 22: snakepit.v1.PoolStatus.events:type_name -> snakepit.v1.Event
-	64, // 23: snakepit.v1.PoolStatus.overrides:type_name -> snakepit.v1.PoolStatus.OverridesEntry
+	66, // 23: snakepit.v1.PoolStatus.overrides:type_name -> snakepit.v1.PoolStatus.OverridesEntry
 	18, // 24: snakepit.v1.Histogram.buckets:type_name -> snakepit.v1.HistogramBucket
-	70, // 25: snakepit.v1.Breaker.retry_at:type_name -> google.protobuf.Timestamp
-	70, // 26: snakepit.v1.Event.at:type_name -> google.protobuf.Timestamp
+	72, // 25: snakepit.v1.Breaker.retry_at:type_name -> google.protobuf.Timestamp
+	72, // 26: snakepit.v1.Event.at:type_name -> google.protobuf.Timestamp
 	0,  // 27: snakepit.v1.ListToolsRequest.for_call:type_name -> snakepit.v1.Invocation
 	23, // 28: snakepit.v1.ListToolsResponse.tools:type_name -> snakepit.v1.OfferedTool
-	68, // 29: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
+	70, // 29: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
 	26, // 30: snakepit.v1.ListWorkersResponse.workers:type_name -> snakepit.v1.WorkerStatus
-	70, // 31: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
+	72, // 31: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
 	29, // 32: snakepit.v1.ListSessionsResponse.sessions:type_name -> snakepit.v1.SessionStatus
-	70, // 33: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
-	70, // 34: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
+	72, // 33: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
+	72, // 34: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
 	30, // 35: snakepit.v1.SessionStatus.memory:type_name -> snakepit.v1.SessionMemoryStatus
-	70, // 36: snakepit.v1.SessionMemoryStatus.checkpoint_at:type_name -> google.protobuf.Timestamp
+	72, // 36: snakepit.v1.SessionMemoryStatus.checkpoint_at:type_name -> google.protobuf.Timestamp
 	29, // 37: snakepit.v1.GetSessionResponse.status:type_name -> snakepit.v1.SessionStatus
 	33, // 38: snakepit.v1.GetSessionResponse.use:type_name -> snakepit.v1.SessionUse
 	34, // 39: snakepit.v1.GetSessionResponse.state:type_name -> snakepit.v1.SessionValue
-	70, // 40: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
-	70, // 41: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
-	51, // 42: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
-	69, // 43: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
-	65, // 44: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	66, // 45: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	58, // 46: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
+	72, // 40: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
+	72, // 41: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
+	53, // 42: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
+	71, // 43: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
+	67, // 44: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	68, // 45: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	60, // 46: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
 	1,  // 47: snakepit.v1.Host.Call:input_type -> snakepit.v1.HostCallRequest
 	3,  // 48: snakepit.v1.Host.Stream:input_type -> snakepit.v1.HostStreamRequest
 	6,  // 49: snakepit.v1.Host.Serve:input_type -> snakepit.v1.ServeRequest
@@ -5112,37 +5211,39 @@ var file_snakepit_v1_host_proto_depIdxs = []int32{
 	31, // 55: snakepit.v1.Host.GetSession:input_type -> snakepit.v1.GetSessionRequest
 	35, // 56: snakepit.v1.Host.CloseSession:input_type -> snakepit.v1.CloseSessionRequest
 	37, // 57: snakepit.v1.Host.CloseIdleSession:input_type -> snakepit.v1.CloseIdleSessionRequest
-	39, // 58: snakepit.v1.Host.CopySession:input_type -> snakepit.v1.CopySessionRequest
-	41, // 59: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
-	49, // 60: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
-	52, // 61: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
-	54, // 62: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
-	56, // 63: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
-	43, // 64: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
-	45, // 65: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
-	47, // 66: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
-	2,  // 67: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
-	5,  // 68: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
-	9,  // 69: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
-	13, // 70: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
-	15, // 71: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
-	22, // 72: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
-	25, // 73: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
-	28, // 74: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
-	32, // 75: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
-	36, // 76: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
-	38, // 77: snakepit.v1.Host.CloseIdleSession:output_type -> snakepit.v1.CloseIdleSessionResponse
-	40, // 78: snakepit.v1.Host.CopySession:output_type -> snakepit.v1.CopySessionResponse
-	42, // 79: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
-	50, // 80: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
-	53, // 81: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
-	55, // 82: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
-	57, // 83: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
-	44, // 84: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
-	46, // 85: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
-	48, // 86: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
-	67, // [67:87] is the sub-list for method output_type
-	47, // [47:67] is the sub-list for method input_type
+	39, // 58: snakepit.v1.Host.AcceptSessionLoss:input_type -> snakepit.v1.AcceptSessionLossRequest
+	41, // 59: snakepit.v1.Host.CopySession:input_type -> snakepit.v1.CopySessionRequest
+	43, // 60: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
+	51, // 61: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
+	54, // 62: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
+	56, // 63: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
+	58, // 64: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
+	45, // 65: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
+	47, // 66: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
+	49, // 67: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
+	2,  // 68: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
+	5,  // 69: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
+	9,  // 70: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
+	13, // 71: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
+	15, // 72: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
+	22, // 73: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
+	25, // 74: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
+	28, // 75: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
+	32, // 76: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
+	36, // 77: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
+	38, // 78: snakepit.v1.Host.CloseIdleSession:output_type -> snakepit.v1.CloseIdleSessionResponse
+	40, // 79: snakepit.v1.Host.AcceptSessionLoss:output_type -> snakepit.v1.AcceptSessionLossResponse
+	42, // 80: snakepit.v1.Host.CopySession:output_type -> snakepit.v1.CopySessionResponse
+	44, // 81: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
+	52, // 82: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
+	55, // 83: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
+	57, // 84: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
+	59, // 85: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
+	46, // 86: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
+	48, // 87: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
+	50, // 88: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
+	68, // [68:89] is the sub-list for method output_type
+	47, // [47:68] is the sub-list for method input_type
 	47, // [47:47] is the sub-list for extension type_name
 	47, // [47:47] is the sub-list for extension extendee
 	0,  // [0:47] is the sub-list for field type_name
@@ -5187,7 +5288,7 @@ func file_snakepit_v1_host_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_host_proto_rawDesc), len(file_snakepit_v1_host_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   67,
+			NumMessages:   69,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

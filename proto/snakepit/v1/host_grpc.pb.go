@@ -30,6 +30,7 @@ const (
 	Host_GetSession_FullMethodName         = "/snakepit.v1.Host/GetSession"
 	Host_CloseSession_FullMethodName       = "/snakepit.v1.Host/CloseSession"
 	Host_CloseIdleSession_FullMethodName   = "/snakepit.v1.Host/CloseIdleSession"
+	Host_AcceptSessionLoss_FullMethodName  = "/snakepit.v1.Host/AcceptSessionLoss"
 	Host_CopySession_FullMethodName        = "/snakepit.v1.Host/CopySession"
 	Host_Upgrade_FullMethodName            = "/snakepit.v1.Host/Upgrade"
 	Host_ReloadConfig_FullMethodName       = "/snakepit.v1.Host/ReloadConfig"
@@ -74,6 +75,9 @@ type HostClient interface {
 	// CloseIdleSession ends a session unless it has had a call within a time. The node that owns it decides, and lets no call
 	// in between. Errors: unimplemented, also if the owner is of an earlier version.
 	CloseIdleSession(ctx context.Context, in *CloseIdleSessionRequest, opts ...grpc.CallOption) (*CloseIdleSessionResponse, error)
+	// AcceptSessionLoss lets a session go on whose calls fail because it has left its worker without its save hook's
+	// result. Errors: session_not_found; session_expired.
+	AcceptSessionLoss(ctx context.Context, in *AcceptSessionLossRequest, opts ...grpc.CallOption) (*AcceptSessionLossResponse, error)
 	// CopySession opens a session with the state and the memory of another, once that
 	// session's earlier calls have ended. It must not be repeated after an error with
 	// may_have_run. Errors: session_not_found; session_expired; exists; session_quota.
@@ -232,6 +236,16 @@ func (c *hostClient) CloseIdleSession(ctx context.Context, in *CloseIdleSessionR
 	return out, nil
 }
 
+func (c *hostClient) AcceptSessionLoss(ctx context.Context, in *AcceptSessionLossRequest, opts ...grpc.CallOption) (*AcceptSessionLossResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AcceptSessionLossResponse)
+	err := c.cc.Invoke(ctx, Host_AcceptSessionLoss_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *hostClient) CopySession(ctx context.Context, in *CopySessionRequest, opts ...grpc.CallOption) (*CopySessionResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CopySessionResponse)
@@ -364,6 +378,9 @@ type HostServer interface {
 	// CloseIdleSession ends a session unless it has had a call within a time. The node that owns it decides, and lets no call
 	// in between. Errors: unimplemented, also if the owner is of an earlier version.
 	CloseIdleSession(context.Context, *CloseIdleSessionRequest) (*CloseIdleSessionResponse, error)
+	// AcceptSessionLoss lets a session go on whose calls fail because it has left its worker without its save hook's
+	// result. Errors: session_not_found; session_expired.
+	AcceptSessionLoss(context.Context, *AcceptSessionLossRequest) (*AcceptSessionLossResponse, error)
 	// CopySession opens a session with the state and the memory of another, once that
 	// session's earlier calls have ended. It must not be repeated after an error with
 	// may_have_run. Errors: session_not_found; session_expired; exists; session_quota.
@@ -438,6 +455,9 @@ func (UnimplementedHostServer) CloseSession(context.Context, *CloseSessionReques
 }
 func (UnimplementedHostServer) CloseIdleSession(context.Context, *CloseIdleSessionRequest) (*CloseIdleSessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CloseIdleSession not implemented")
+}
+func (UnimplementedHostServer) AcceptSessionLoss(context.Context, *AcceptSessionLossRequest) (*AcceptSessionLossResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AcceptSessionLoss not implemented")
 }
 func (UnimplementedHostServer) CopySession(context.Context, *CopySessionRequest) (*CopySessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CopySession not implemented")
@@ -663,6 +683,24 @@ func _Host_CloseIdleSession_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Host_AcceptSessionLoss_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AcceptSessionLossRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HostServer).AcceptSessionLoss(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Host_AcceptSessionLoss_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HostServer).AcceptSessionLoss(ctx, req.(*AcceptSessionLossRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Host_CopySession_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(CopySessionRequest)
 	if err := dec(in); err != nil {
@@ -860,6 +898,10 @@ var Host_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CloseIdleSession",
 			Handler:    _Host_CloseIdleSession_Handler,
+		},
+		{
+			MethodName: "AcceptSessionLoss",
+			Handler:    _Host_AcceptSessionLoss_Handler,
 		},
 		{
 			MethodName: "CopySession",

@@ -1103,6 +1103,98 @@ func (*PeerCopySessionResponse) Descriptor() ([]byte, []int) {
 	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
+// PeerSaveSessionRequest runs a session's save hook.
+type PeerSaveSessionRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session's id.
+	Session       string `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerSaveSessionRequest) Reset() {
+	*x = PeerSaveSessionRequest{}
+	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerSaveSessionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerSaveSessionRequest) ProtoMessage() {}
+
+func (x *PeerSaveSessionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerSaveSessionRequest.ProtoReflect.Descriptor instead.
+func (*PeerSaveSessionRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *PeerSaveSessionRequest) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+// PeerSaveSessionResponse names the checkpoint that has the hook's result.
+type PeerSaveSessionResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Absent if the hook has nothing to add to the session's last checkpoint.
+	Memory        *MemoryRecord `protobuf:"bytes,1,opt,name=memory,proto3" json:"memory,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerSaveSessionResponse) Reset() {
+	*x = PeerSaveSessionResponse{}
+	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerSaveSessionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerSaveSessionResponse) ProtoMessage() {}
+
+func (x *PeerSaveSessionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerSaveSessionResponse.ProtoReflect.Descriptor instead.
+func (*PeerSaveSessionResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *PeerSaveSessionResponse) GetMemory() *MemoryRecord {
+	if x != nil {
+		return x.Memory
+	}
+	return nil
+}
+
 // PeerGetSessionUseRequest asks about a session.
 type PeerGetSessionUseRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1114,7 +1206,7 @@ type PeerGetSessionUseRequest struct {
 
 func (x *PeerGetSessionUseRequest) Reset() {
 	*x = PeerGetSessionUseRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1126,7 +1218,7 @@ func (x *PeerGetSessionUseRequest) String() string {
 func (*PeerGetSessionUseRequest) ProtoMessage() {}
 
 func (x *PeerGetSessionUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1139,7 +1231,7 @@ func (x *PeerGetSessionUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerGetSessionUseRequest.ProtoReflect.Descriptor instead.
 func (*PeerGetSessionUseRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PeerGetSessionUseRequest) GetSession() string {
@@ -1160,7 +1252,7 @@ type PeerGetSessionUseResponse struct {
 
 func (x *PeerGetSessionUseResponse) Reset() {
 	*x = PeerGetSessionUseResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1172,7 +1264,7 @@ func (x *PeerGetSessionUseResponse) String() string {
 func (*PeerGetSessionUseResponse) ProtoMessage() {}
 
 func (x *PeerGetSessionUseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1185,7 +1277,7 @@ func (x *PeerGetSessionUseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerGetSessionUseResponse.ProtoReflect.Descriptor instead.
 func (*PeerGetSessionUseResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PeerGetSessionUseResponse) GetUse() *SessionUse {
@@ -1210,7 +1302,7 @@ type PeerHandOverRequest struct {
 
 func (x *PeerHandOverRequest) Reset() {
 	*x = PeerHandOverRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1222,7 +1314,7 @@ func (x *PeerHandOverRequest) String() string {
 func (*PeerHandOverRequest) ProtoMessage() {}
 
 func (x *PeerHandOverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1235,7 +1327,7 @@ func (x *PeerHandOverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerHandOverRequest.ProtoReflect.Descriptor instead.
 func (*PeerHandOverRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PeerHandOverRequest) GetSaved() *PeerSaved {
@@ -1272,7 +1364,7 @@ type PeerSaved struct {
 
 func (x *PeerSaved) Reset() {
 	*x = PeerSaved{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[19]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1284,7 +1376,7 @@ func (x *PeerSaved) String() string {
 func (*PeerSaved) ProtoMessage() {}
 
 func (x *PeerSaved) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[19]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1297,7 +1389,7 @@ func (x *PeerSaved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerSaved.ProtoReflect.Descriptor instead.
 func (*PeerSaved) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PeerSaved) GetSession() string {
@@ -1323,7 +1415,7 @@ type PeerHandOverResponse struct {
 
 func (x *PeerHandOverResponse) Reset() {
 	*x = PeerHandOverResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[20]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1335,7 +1427,7 @@ func (x *PeerHandOverResponse) String() string {
 func (*PeerHandOverResponse) ProtoMessage() {}
 
 func (x *PeerHandOverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[20]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1348,7 +1440,7 @@ func (x *PeerHandOverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerHandOverResponse.ProtoReflect.Descriptor instead.
 func (*PeerHandOverResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 // PeerMoveSessionRequest says which session is to go where.
@@ -1366,7 +1458,7 @@ type PeerMoveSessionRequest struct {
 
 func (x *PeerMoveSessionRequest) Reset() {
 	*x = PeerMoveSessionRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[21]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1378,7 +1470,7 @@ func (x *PeerMoveSessionRequest) String() string {
 func (*PeerMoveSessionRequest) ProtoMessage() {}
 
 func (x *PeerMoveSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[21]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1391,7 +1483,7 @@ func (x *PeerMoveSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerMoveSessionRequest.ProtoReflect.Descriptor instead.
 func (*PeerMoveSessionRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PeerMoveSessionRequest) GetSession() string {
@@ -1424,7 +1516,7 @@ type PeerMoveSessionResponse struct {
 
 func (x *PeerMoveSessionResponse) Reset() {
 	*x = PeerMoveSessionResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[22]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1436,7 +1528,7 @@ func (x *PeerMoveSessionResponse) String() string {
 func (*PeerMoveSessionResponse) ProtoMessage() {}
 
 func (x *PeerMoveSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[22]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1449,7 +1541,7 @@ func (x *PeerMoveSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerMoveSessionResponse.ProtoReflect.Descriptor instead.
 func (*PeerMoveSessionResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 // PeerRoomRequest asks for room.
@@ -1463,7 +1555,7 @@ type PeerRoomRequest struct {
 
 func (x *PeerRoomRequest) Reset() {
 	*x = PeerRoomRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[23]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1475,7 +1567,7 @@ func (x *PeerRoomRequest) String() string {
 func (*PeerRoomRequest) ProtoMessage() {}
 
 func (x *PeerRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[23]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1488,7 +1580,7 @@ func (x *PeerRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerRoomRequest.ProtoReflect.Descriptor instead.
 func (*PeerRoomRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PeerRoomRequest) GetArriving() string {
@@ -1512,7 +1604,7 @@ type PeerRoomResponse struct {
 
 func (x *PeerRoomResponse) Reset() {
 	*x = PeerRoomResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[24]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1524,7 +1616,7 @@ func (x *PeerRoomResponse) String() string {
 func (*PeerRoomResponse) ProtoMessage() {}
 
 func (x *PeerRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[24]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1537,7 +1629,7 @@ func (x *PeerRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerRoomResponse.ProtoReflect.Descriptor instead.
 func (*PeerRoomResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PeerRoomResponse) GetPools() map[string]uint32 {
@@ -1558,7 +1650,7 @@ var File_snakepit_v1_peer_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x16snakepit/v1/peer.proto\x12\vsnakepit.v1\x1a\x16snakepit/v1/host.proto\x1a\x16snakepit/v1/lane.proto\"\x82\x01\n" +
+	"\x16snakepit/v1/peer.proto\x12\vsnakepit.v1\x1a\x16snakepit/v1/host.proto\x1a\x16snakepit/v1/lane.proto\x1a\x1asnakepit/v1/registry.proto\"\x82\x01\n" +
 	"\x0fPeerOpenRequest\x12)\n" +
 	"\x04call\x18\x01 \x01(\v2\x15.snakepit.v1.PeerCallR\x04call\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12\x12\n" +
@@ -1635,7 +1727,11 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\x16PeerCopySessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\"\x19\n" +
-	"\x17PeerCopySessionResponse\"4\n" +
+	"\x17PeerCopySessionResponse\"2\n" +
+	"\x16PeerSaveSessionRequest\x12\x18\n" +
+	"\asession\x18\x01 \x01(\tR\asession\"L\n" +
+	"\x17PeerSaveSessionResponse\x121\n" +
+	"\x06memory\x18\x01 \x01(\v2\x19.snakepit.v1.MemoryRecordR\x06memory\"4\n" +
 	"\x18PeerGetSessionUseRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\"F\n" +
 	"\x19PeerGetSessionUseResponse\x12)\n" +
@@ -1661,13 +1757,14 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\n" +
 	"PoolsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x012\x99\x06\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x012\xf3\x06\n" +
 	"\x04Peer\x12G\n" +
 	"\x04Open\x12\x1c.snakepit.v1.PeerOpenRequest\x1a\x1d.snakepit.v1.PeerOpenResponse(\x010\x01\x12V\n" +
 	"\tServeTool\x12!.snakepit.v1.PeerServeToolRequest\x1a\".snakepit.v1.PeerServeToolResponse(\x010\x01\x12[\n" +
 	"\fCloseSession\x12$.snakepit.v1.PeerCloseSessionRequest\x1a%.snakepit.v1.PeerCloseSessionResponse\x12g\n" +
 	"\x10CloseIdleSession\x12(.snakepit.v1.PeerCloseIdleSessionRequest\x1a).snakepit.v1.PeerCloseIdleSessionResponse\x12X\n" +
-	"\vCopySession\x12#.snakepit.v1.PeerCopySessionRequest\x1a$.snakepit.v1.PeerCopySessionResponse\x12^\n" +
+	"\vCopySession\x12#.snakepit.v1.PeerCopySessionRequest\x1a$.snakepit.v1.PeerCopySessionResponse\x12X\n" +
+	"\vSaveSession\x12#.snakepit.v1.PeerSaveSessionRequest\x1a$.snakepit.v1.PeerSaveSessionResponse\x12^\n" +
 	"\rGetSessionUse\x12%.snakepit.v1.PeerGetSessionUseRequest\x1a&.snakepit.v1.PeerGetSessionUseResponse\x12Q\n" +
 	"\bHandOver\x12 .snakepit.v1.PeerHandOverRequest\x1a!.snakepit.v1.PeerHandOverResponse(\x01\x12X\n" +
 	"\vMoveSession\x12#.snakepit.v1.PeerMoveSessionRequest\x1a$.snakepit.v1.PeerMoveSessionResponse\x12C\n" +
@@ -1685,7 +1782,7 @@ func file_snakepit_v1_peer_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_peer_proto_rawDescData
 }
 
-var file_snakepit_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_snakepit_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_snakepit_v1_peer_proto_goTypes = []any{
 	(*PeerOpenRequest)(nil),              // 0: snakepit.v1.PeerOpenRequest
 	(*PeerCall)(nil),                     // 1: snakepit.v1.PeerCall
@@ -1703,58 +1800,64 @@ var file_snakepit_v1_peer_proto_goTypes = []any{
 	(*PeerCloseIdleSessionResponse)(nil), // 13: snakepit.v1.PeerCloseIdleSessionResponse
 	(*PeerCopySessionRequest)(nil),       // 14: snakepit.v1.PeerCopySessionRequest
 	(*PeerCopySessionResponse)(nil),      // 15: snakepit.v1.PeerCopySessionResponse
-	(*PeerGetSessionUseRequest)(nil),     // 16: snakepit.v1.PeerGetSessionUseRequest
-	(*PeerGetSessionUseResponse)(nil),    // 17: snakepit.v1.PeerGetSessionUseResponse
-	(*PeerHandOverRequest)(nil),          // 18: snakepit.v1.PeerHandOverRequest
-	(*PeerSaved)(nil),                    // 19: snakepit.v1.PeerSaved
-	(*PeerHandOverResponse)(nil),         // 20: snakepit.v1.PeerHandOverResponse
-	(*PeerMoveSessionRequest)(nil),       // 21: snakepit.v1.PeerMoveSessionRequest
-	(*PeerMoveSessionResponse)(nil),      // 22: snakepit.v1.PeerMoveSessionResponse
-	(*PeerRoomRequest)(nil),              // 23: snakepit.v1.PeerRoomRequest
-	(*PeerRoomResponse)(nil),             // 24: snakepit.v1.PeerRoomResponse
-	nil,                                  // 25: snakepit.v1.PeerInvocation.MetadataEntry
-	nil,                                  // 26: snakepit.v1.PeerRoomResponse.PoolsEntry
-	(*Invocation)(nil),                   // 27: snakepit.v1.Invocation
-	(*Progress)(nil),                     // 28: snakepit.v1.Progress
-	(*SessionUse)(nil),                   // 29: snakepit.v1.SessionUse
+	(*PeerSaveSessionRequest)(nil),       // 16: snakepit.v1.PeerSaveSessionRequest
+	(*PeerSaveSessionResponse)(nil),      // 17: snakepit.v1.PeerSaveSessionResponse
+	(*PeerGetSessionUseRequest)(nil),     // 18: snakepit.v1.PeerGetSessionUseRequest
+	(*PeerGetSessionUseResponse)(nil),    // 19: snakepit.v1.PeerGetSessionUseResponse
+	(*PeerHandOverRequest)(nil),          // 20: snakepit.v1.PeerHandOverRequest
+	(*PeerSaved)(nil),                    // 21: snakepit.v1.PeerSaved
+	(*PeerHandOverResponse)(nil),         // 22: snakepit.v1.PeerHandOverResponse
+	(*PeerMoveSessionRequest)(nil),       // 23: snakepit.v1.PeerMoveSessionRequest
+	(*PeerMoveSessionResponse)(nil),      // 24: snakepit.v1.PeerMoveSessionResponse
+	(*PeerRoomRequest)(nil),              // 25: snakepit.v1.PeerRoomRequest
+	(*PeerRoomResponse)(nil),             // 26: snakepit.v1.PeerRoomResponse
+	nil,                                  // 27: snakepit.v1.PeerInvocation.MetadataEntry
+	nil,                                  // 28: snakepit.v1.PeerRoomResponse.PoolsEntry
+	(*Invocation)(nil),                   // 29: snakepit.v1.Invocation
+	(*Progress)(nil),                     // 30: snakepit.v1.Progress
+	(*MemoryRecord)(nil),                 // 31: snakepit.v1.MemoryRecord
+	(*SessionUse)(nil),                   // 32: snakepit.v1.SessionUse
 }
 var file_snakepit_v1_peer_proto_depIdxs = []int32{
 	1,  // 0: snakepit.v1.PeerOpenRequest.call:type_name -> snakepit.v1.PeerCall
-	27, // 1: snakepit.v1.PeerCall.invocation:type_name -> snakepit.v1.Invocation
+	29, // 1: snakepit.v1.PeerCall.invocation:type_name -> snakepit.v1.Invocation
 	2,  // 2: snakepit.v1.PeerCall.callers:type_name -> snakepit.v1.PeerCaller
 	6,  // 3: snakepit.v1.PeerOpenResponse.opened:type_name -> snakepit.v1.PeerPlace
-	28, // 4: snakepit.v1.PeerOpenResponse.progress:type_name -> snakepit.v1.Progress
+	30, // 4: snakepit.v1.PeerOpenResponse.progress:type_name -> snakepit.v1.Progress
 	4,  // 5: snakepit.v1.PeerOpenResponse.chunk:type_name -> snakepit.v1.PeerChunk
 	5,  // 6: snakepit.v1.PeerOpenResponse.result:type_name -> snakepit.v1.PeerResult
 	8,  // 7: snakepit.v1.PeerServeToolRequest.invocation:type_name -> snakepit.v1.PeerInvocation
-	25, // 8: snakepit.v1.PeerInvocation.metadata:type_name -> snakepit.v1.PeerInvocation.MetadataEntry
+	27, // 8: snakepit.v1.PeerInvocation.metadata:type_name -> snakepit.v1.PeerInvocation.MetadataEntry
 	2,  // 9: snakepit.v1.PeerInvocation.callers:type_name -> snakepit.v1.PeerCaller
-	29, // 10: snakepit.v1.PeerGetSessionUseResponse.use:type_name -> snakepit.v1.SessionUse
-	19, // 11: snakepit.v1.PeerHandOverRequest.saved:type_name -> snakepit.v1.PeerSaved
-	26, // 12: snakepit.v1.PeerRoomResponse.pools:type_name -> snakepit.v1.PeerRoomResponse.PoolsEntry
-	0,  // 13: snakepit.v1.Peer.Open:input_type -> snakepit.v1.PeerOpenRequest
-	7,  // 14: snakepit.v1.Peer.ServeTool:input_type -> snakepit.v1.PeerServeToolRequest
-	10, // 15: snakepit.v1.Peer.CloseSession:input_type -> snakepit.v1.PeerCloseSessionRequest
-	12, // 16: snakepit.v1.Peer.CloseIdleSession:input_type -> snakepit.v1.PeerCloseIdleSessionRequest
-	14, // 17: snakepit.v1.Peer.CopySession:input_type -> snakepit.v1.PeerCopySessionRequest
-	16, // 18: snakepit.v1.Peer.GetSessionUse:input_type -> snakepit.v1.PeerGetSessionUseRequest
-	18, // 19: snakepit.v1.Peer.HandOver:input_type -> snakepit.v1.PeerHandOverRequest
-	21, // 20: snakepit.v1.Peer.MoveSession:input_type -> snakepit.v1.PeerMoveSessionRequest
-	23, // 21: snakepit.v1.Peer.Room:input_type -> snakepit.v1.PeerRoomRequest
-	3,  // 22: snakepit.v1.Peer.Open:output_type -> snakepit.v1.PeerOpenResponse
-	9,  // 23: snakepit.v1.Peer.ServeTool:output_type -> snakepit.v1.PeerServeToolResponse
-	11, // 24: snakepit.v1.Peer.CloseSession:output_type -> snakepit.v1.PeerCloseSessionResponse
-	13, // 25: snakepit.v1.Peer.CloseIdleSession:output_type -> snakepit.v1.PeerCloseIdleSessionResponse
-	15, // 26: snakepit.v1.Peer.CopySession:output_type -> snakepit.v1.PeerCopySessionResponse
-	17, // 27: snakepit.v1.Peer.GetSessionUse:output_type -> snakepit.v1.PeerGetSessionUseResponse
-	20, // 28: snakepit.v1.Peer.HandOver:output_type -> snakepit.v1.PeerHandOverResponse
-	22, // 29: snakepit.v1.Peer.MoveSession:output_type -> snakepit.v1.PeerMoveSessionResponse
-	24, // 30: snakepit.v1.Peer.Room:output_type -> snakepit.v1.PeerRoomResponse
-	22, // [22:31] is the sub-list for method output_type
-	13, // [13:22] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	31, // 10: snakepit.v1.PeerSaveSessionResponse.memory:type_name -> snakepit.v1.MemoryRecord
+	32, // 11: snakepit.v1.PeerGetSessionUseResponse.use:type_name -> snakepit.v1.SessionUse
+	21, // 12: snakepit.v1.PeerHandOverRequest.saved:type_name -> snakepit.v1.PeerSaved
+	28, // 13: snakepit.v1.PeerRoomResponse.pools:type_name -> snakepit.v1.PeerRoomResponse.PoolsEntry
+	0,  // 14: snakepit.v1.Peer.Open:input_type -> snakepit.v1.PeerOpenRequest
+	7,  // 15: snakepit.v1.Peer.ServeTool:input_type -> snakepit.v1.PeerServeToolRequest
+	10, // 16: snakepit.v1.Peer.CloseSession:input_type -> snakepit.v1.PeerCloseSessionRequest
+	12, // 17: snakepit.v1.Peer.CloseIdleSession:input_type -> snakepit.v1.PeerCloseIdleSessionRequest
+	14, // 18: snakepit.v1.Peer.CopySession:input_type -> snakepit.v1.PeerCopySessionRequest
+	16, // 19: snakepit.v1.Peer.SaveSession:input_type -> snakepit.v1.PeerSaveSessionRequest
+	18, // 20: snakepit.v1.Peer.GetSessionUse:input_type -> snakepit.v1.PeerGetSessionUseRequest
+	20, // 21: snakepit.v1.Peer.HandOver:input_type -> snakepit.v1.PeerHandOverRequest
+	23, // 22: snakepit.v1.Peer.MoveSession:input_type -> snakepit.v1.PeerMoveSessionRequest
+	25, // 23: snakepit.v1.Peer.Room:input_type -> snakepit.v1.PeerRoomRequest
+	3,  // 24: snakepit.v1.Peer.Open:output_type -> snakepit.v1.PeerOpenResponse
+	9,  // 25: snakepit.v1.Peer.ServeTool:output_type -> snakepit.v1.PeerServeToolResponse
+	11, // 26: snakepit.v1.Peer.CloseSession:output_type -> snakepit.v1.PeerCloseSessionResponse
+	13, // 27: snakepit.v1.Peer.CloseIdleSession:output_type -> snakepit.v1.PeerCloseIdleSessionResponse
+	15, // 28: snakepit.v1.Peer.CopySession:output_type -> snakepit.v1.PeerCopySessionResponse
+	17, // 29: snakepit.v1.Peer.SaveSession:output_type -> snakepit.v1.PeerSaveSessionResponse
+	19, // 30: snakepit.v1.Peer.GetSessionUse:output_type -> snakepit.v1.PeerGetSessionUseResponse
+	22, // 31: snakepit.v1.Peer.HandOver:output_type -> snakepit.v1.PeerHandOverResponse
+	24, // 32: snakepit.v1.Peer.MoveSession:output_type -> snakepit.v1.PeerMoveSessionResponse
+	26, // 33: snakepit.v1.Peer.Room:output_type -> snakepit.v1.PeerRoomResponse
+	24, // [24:34] is the sub-list for method output_type
+	14, // [14:24] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_peer_proto_init() }
@@ -1764,6 +1867,7 @@ func file_snakepit_v1_peer_proto_init() {
 	}
 	file_snakepit_v1_host_proto_init()
 	file_snakepit_v1_lane_proto_init()
+	file_snakepit_v1_registry_proto_init()
 	file_snakepit_v1_peer_proto_msgTypes[1].OneofWrappers = []any{}
 	file_snakepit_v1_peer_proto_msgTypes[3].OneofWrappers = []any{
 		(*PeerOpenResponse_Opened)(nil),
@@ -1777,7 +1881,7 @@ func file_snakepit_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_peer_proto_rawDesc), len(file_snakepit_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   27,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

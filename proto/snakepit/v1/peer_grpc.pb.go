@@ -24,6 +24,7 @@ const (
 	Peer_CloseSession_FullMethodName     = "/snakepit.v1.Peer/CloseSession"
 	Peer_CloseIdleSession_FullMethodName = "/snakepit.v1.Peer/CloseIdleSession"
 	Peer_CopySession_FullMethodName      = "/snakepit.v1.Peer/CopySession"
+	Peer_SaveSession_FullMethodName      = "/snakepit.v1.Peer/SaveSession"
 	Peer_GetSessionUse_FullMethodName    = "/snakepit.v1.Peer/GetSessionUse"
 	Peer_HandOver_FullMethodName         = "/snakepit.v1.Peer/HandOver"
 	Peer_MoveSession_FullMethodName      = "/snakepit.v1.Peer/MoveSession"
@@ -56,6 +57,8 @@ type PeerClient interface {
 	CloseIdleSession(ctx context.Context, in *PeerCloseIdleSessionRequest, opts ...grpc.CallOption) (*PeerCloseIdleSessionResponse, error)
 	// CopySession copies a session that the node owns. It's never handed on.
 	CopySession(ctx context.Context, in *PeerCopySessionRequest, opts ...grpc.CallOption) (*PeerCopySessionResponse, error)
+	// SaveSession stores what the save hook of a session that the node owns gives, for a backup. It's never handed on.
+	SaveSession(ctx context.Context, in *PeerSaveSessionRequest, opts ...grpc.CallOption) (*PeerSaveSessionResponse, error)
 	// GetSessionUse says how a session that the node owns is used. It's never handed on.
 	// Errors: session_not_found.
 	GetSessionUse(ctx context.Context, in *PeerGetSessionUseRequest, opts ...grpc.CallOption) (*PeerGetSessionUseResponse, error)
@@ -132,6 +135,16 @@ func (c *peerClient) CopySession(ctx context.Context, in *PeerCopySessionRequest
 	return out, nil
 }
 
+func (c *peerClient) SaveSession(ctx context.Context, in *PeerSaveSessionRequest, opts ...grpc.CallOption) (*PeerSaveSessionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PeerSaveSessionResponse)
+	err := c.cc.Invoke(ctx, Peer_SaveSession_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *peerClient) GetSessionUse(ctx context.Context, in *PeerGetSessionUseRequest, opts ...grpc.CallOption) (*PeerGetSessionUseResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(PeerGetSessionUseResponse)
@@ -201,6 +214,8 @@ type PeerServer interface {
 	CloseIdleSession(context.Context, *PeerCloseIdleSessionRequest) (*PeerCloseIdleSessionResponse, error)
 	// CopySession copies a session that the node owns. It's never handed on.
 	CopySession(context.Context, *PeerCopySessionRequest) (*PeerCopySessionResponse, error)
+	// SaveSession stores what the save hook of a session that the node owns gives, for a backup. It's never handed on.
+	SaveSession(context.Context, *PeerSaveSessionRequest) (*PeerSaveSessionResponse, error)
 	// GetSessionUse says how a session that the node owns is used. It's never handed on.
 	// Errors: session_not_found.
 	GetSessionUse(context.Context, *PeerGetSessionUseRequest) (*PeerGetSessionUseResponse, error)
@@ -235,6 +250,9 @@ func (UnimplementedPeerServer) CloseIdleSession(context.Context, *PeerCloseIdleS
 }
 func (UnimplementedPeerServer) CopySession(context.Context, *PeerCopySessionRequest) (*PeerCopySessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CopySession not implemented")
+}
+func (UnimplementedPeerServer) SaveSession(context.Context, *PeerSaveSessionRequest) (*PeerSaveSessionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SaveSession not implemented")
 }
 func (UnimplementedPeerServer) GetSessionUse(context.Context, *PeerGetSessionUseRequest) (*PeerGetSessionUseResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetSessionUse not implemented")
@@ -337,6 +355,24 @@ func _Peer_CopySession_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Peer_SaveSession_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PeerSaveSessionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServer).SaveSession(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peer_SaveSession_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServer).SaveSession(ctx, req.(*PeerSaveSessionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Peer_GetSessionUse_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(PeerGetSessionUseRequest)
 	if err := dec(in); err != nil {
@@ -416,6 +452,10 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CopySession",
 			Handler:    _Peer_CopySession_Handler,
+		},
+		{
+			MethodName: "SaveSession",
+			Handler:    _Peer_SaveSession_Handler,
 		},
 		{
 			MethodName: "GetSessionUse",

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -19,7 +20,7 @@ import (
 // connection to a node; connections stay open, and their owner closes them. When a
 // connection breaks after a call was sent, the error is host_unreachable with
 // MayHaveRun. When it breaks earlier, the call hasn't run.
-func NewPeers(dial func(ctx context.Context, node string) (grpc.ClientConnInterface, error)) driver.Peers {
+func NewPeers(dial func(ctx context.Context, node string) (grpc.ClientConnInterface, error)) checkpoint.SessionPeers {
 	return &peers{dial: dial, muxes: map[string]peerMux{}}
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
 	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
 	"github.com/snakepit-go/snakepit/host/internal/hosttest"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/driver/drivertest"
 	"github.com/snakepit-go/snakepit/internal/slow"
@@ -31,7 +32,7 @@ import (
 type otherNode struct {
 	engine *host.Host
 	server *rpc.PeerServer
-	peers  driver.Peers
+	peers  checkpoint.SessionPeers
 	conns  func() // breaks every connection
 }
 

@@ -14,7 +14,7 @@
 // While the new process builds an environment, it sends "building POOL" every second, and then
 // "built", through a [Predecessor]. Each line gives it another 30 s.
 //
-// The new process then tries the workers of changed pools, see [Inheritance.KeepWaiting]. For broken code it sends
+// The new process then tries the workers of changed pools, see [Inheritance.KeepWaiting]. If one fails, it sends
 // "refused" and the error in the place of "prepared".
 //
 // If host.json offers the HTTP port, a new process with such a port sends "prepared for the port". The

@@ -31,8 +31,8 @@ const (
 	buildingEvery  = time.Second
 	// keepWaitingEvery is how often a successor that tries a worker renews prepareTimeout.
 	keepWaitingEvery = 5 * time.Second
-	// refusedPrefix and a JSON object are what a successor sends in the place of preparedLine if a pool's code is
-	// broken.
+	// refusedPrefix and a JSON object are what a successor sends in the place of preparedLine if a pool's worker
+	// doesn't start.
 	refusedPrefix = "refused "
 	// maxRefusal is how many characters each text of that object has at most. The line then fits into maxLine.
 	maxRefusal = 2000

@@ -11,7 +11,7 @@ import (
 // has read during that turn. The registry must support session memory. Errors: exists, session_quota, and those of taking
 // a checkpoint or writing to the registry.
 //
-// The new session begins asleep, and its restore hook gets no bytes from a save hook. If s has lost calls and hasn't been
+// The new session begins asleep, and its restore hook gets the bytes that SealWithSaved has stored. If s has lost calls and hasn't been
 // told yet, both sessions are told. Keys that can't be pickled are missing from the new session, which is told of that
 // loss.
 func (k *Keeper) Copy(ctx context.Context, s Session, at State, to driver.SessionID) (driver.Session, error) {
@@ -44,7 +44,7 @@ func (k *Keeper) Copy(ctx context.Context, s Session, at State, to driver.Sessio
 // checkpoint that includes every call, or says that calls were lost.
 func (m *memory) prepareCopy(ctx context.Context, s Session, epoch uint64) error {
 	if d := m.dict.Load(); d != nil && d.session() == s {
-		d.countRestore() // The copy can't redo the restore hook's writes, since its hook gets no saved bytes.
+		d.countRestore() // The copy's restore hook may get other bytes, and so can't redo the writes of this one.
 		if d.isClean() && !d.isLost() && !d.hasOwnWorker() {
 			return nil
 		}

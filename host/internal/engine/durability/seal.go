@@ -31,6 +31,20 @@ func (k *Keeper) seal(ctx context.Context, s Session, saved []byte, nextOwner st
 	return m.seal(ctx, d, staysInWorker)
 }
 
+// SealWithSaved records a checkpoint with all of a session's memory and with its save hook's result, and returns the
+// record. The caller holds the session's turn exclusively. The session's next call continues with the existing dict.
+func (k *Keeper) SealWithSaved(ctx context.Context, s Session, saved []byte) (checkpoint.Record, error) {
+	d := k.dictOfSession(s)
+	if err := k.seal(ctx, s, saved, ""); err != nil {
+		return checkpoint.Record{}, err
+	}
+	if d != nil && d.isLost() {
+		return checkpoint.Record{}, errdefs.New(errdefs.WorkerCrashed, "worker %s has ended before it stored what on_session_save has given", d.member.ID())
+	}
+	row, _ := k.records.Row(s.ID())
+	return row.Record, nil
+}
+
 // KeepSaved puts the result of a session's save hook into its checkpoints, until a call uses the dict again. The caller
 // holds the session's turn exclusively. For a session without a dict, KeepSaved does nothing.
 func (k *Keeper) KeepSaved(ctx context.Context, s Session, saved []byte) {

@@ -13,7 +13,7 @@ import (
 
 func (k *Keeper) stateDigest(ctx context.Context, id driver.SessionID) (uint64, error) {
 	state, err := k.registry.State(ctx, id)
-	return digestOf(state), err
+	return digestOf(driver.StateForTools(state)), err
 }
 
 // hasState reports whether a session's state has any key. It also returns true if the state can't be read.

@@ -188,7 +188,8 @@ func (t *Trial) open(l *trialLoad) ([]byte, error) {
 }
 
 func (l *trialLoad) setState(ctx context.Context, args []byte) ([]byte, error) {
-	changes, err := sessionstate.DecodeChanges(args)
+	const isConcurrent = false
+	changes, err := sessionstate.DecodeChanges(args, isConcurrent)
 	if err != nil {
 		return nil, err
 	}

@@ -114,7 +114,7 @@ func (r *Replacement) End() (warning string) {
 		all = append(all, fmt.Sprintf("sessions of pool %s lose their last calls, since their checkpoints couldn't be stored: %s", r.pool.Name(), listSessions(r.lost)))
 	}
 	if len(r.unsaved) > 0 {
-		all = append(all, fmt.Sprintf("sessions of pool %s go on with saved=None, since their on_session_save has failed: %s", r.pool.Name(), listSessions(r.unsaved)))
+		all = append(all, fmt.Sprintf("sessions of pool %s have lost what their hooks keep, since their on_session_save has failed: %s", r.pool.Name(), listSessions(r.unsaved)))
 	}
 	return strings.Join(all, "; ")
 }

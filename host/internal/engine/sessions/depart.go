@@ -122,7 +122,7 @@ func (d *departure) run(ctx context.Context) (verdict, error) {
 	}
 	hasEndHook := d.hasEndHook()
 	if !d.saves && !hasEndHook {
-		d.takeOff()
+		d.takeOff(ctx)
 		return departed, nil
 	}
 	s, err := d.acquire(ctx)
@@ -145,7 +145,7 @@ func (d *departure) run(ctx context.Context) (verdict, error) {
 		d.beginMemory(ctx, s, at.Record)
 	}
 	if d.rules.takesOff {
-		d.close(ctx, s, d.takeOff())
+		d.close(ctx, s, d.takeOff(ctx))
 	} else if hasEndHook {
 		d.endResources(ctx, s, at.Record)
 	}
@@ -251,6 +251,8 @@ func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, erro
 	why := errdefs.ReasonOf(err)
 	switch {
 	case err == nil:
+		// An earlier failure may have marked a session that then stayed. If this write fails, the mark only asks for consent.
+		_, _ = l.clearUnsaved(ctx, d.session.State().Record)
 		return departed, nil
 	// The end of ctx calls the departure off, unless the worker is ending and the session would be lost with it. A
 	// cancelled hook also calls off a departure that takes the session off its home.
@@ -268,20 +270,27 @@ func (d *departure) save(ctx context.Context, s *slot, hook Hook) (verdict, erro
 	if refusal := d.refusal(err); refusal != nil {
 		return refused, refusal
 	}
-	l.logStateLost(d.session.id, d.home.ID(), err)
+	d.loseSaved(ctx, err)
 	l.Memory.NoteFailedSave(d.home.Pool(), d.session.id)
 	l.Memory.NoteLastHook(d.session.Durable(), durability.HookMissed)
 	return departed, nil
 }
 
+// loseSaved records that the session leaves without its save hook's result.
+func (d *departure) loseSaved(ctx context.Context, why error) {
+	d.lifecycle.logStateLost(d.session.id, d.home.ID(), why)
+	if d.home.HasHook(driver.HookRestore) {
+		d.lifecycle.markUnsaved(ctx, d.session)
+	}
+}
+
 // refusal returns an error if the save rule forbids the session to leave after its save hook has failed with cause.
 func (d *departure) refusal(cause error) error {
 	why := errdefs.ReasonOf(cause)
-	cfg := &d.lifecycle.cfg
 	switch {
 	case d.rules.save == saveRequired, d.rules.save == saveLastRequired:
 		return cause
-	case d.rules.save != saveUnlessWaived, cfg.MaxSaved <= 0, cfg.MoveWithoutSave:
+	case d.rules.save != saveUnlessWaived, d.lifecycle.waivesSaves():
 		return nil
 	}
 	if why == errdefs.WorkerCrashed || (d.rules.homeEnds && !d.home.Pool().Alive(d.home)) {
@@ -298,7 +307,7 @@ func (d *departure) refusal(cause error) error {
 	if why == errdefs.Deadline && !d.home.Pool().Alive(d.home) {
 		e = errdefs.Wrap(errdefs.Conflict, cause, "the session isn't moved, and has lost its worker, since its on_session_save %s and didn't stop", fault)
 	}
-	e.Hint = cure + ", or close the session; a node that stops, or has the knob move_without_save, moves it without what the hook saves"
+	e.Hint = cure + ", or close the session; a node with the knob move_without_save moves it without what the hook saves"
 	return e
 }
 
@@ -314,6 +323,9 @@ func (d *departure) beginMemory(ctx context.Context, s *slot, record driver.Sess
 	isCalledOff := ctx.Err() != nil && !d.rules.homeEnds                             // The session stays, and a stop saves it again.
 	if err != nil && !isCalledOff && errdefs.ReasonOf(err) != errdefs.ToolNotFound { // That worker's SDK has no memory.
 		d.lifecycle.log.Error("what a session's on_session_save has given can't be stored, and ends with this host", "session", record.ID, "error", err)
+		if d.rules.homeEnds && d.home.HasHook(driver.HookRestore) {
+			d.lifecycle.markUnsaved(ctx, d.session)
+		}
 	}
 }
 
@@ -324,13 +336,13 @@ func (d *departure) keepForLastCheckpoint(ctx context.Context) {
 }
 
 // takeOff takes the session off its home if rules.takesOff is set. It returns the close notice for that home, or nil.
-func (d *departure) takeOff() *CloseNotice {
+func (d *departure) takeOff(ctx context.Context) *CloseNotice {
 	if !d.rules.takesOff {
 		return nil
 	}
 	n, kept := d.session.LeaveHome(d.saved)
 	if !kept {
-		d.lifecycle.logStateLost(d.session.id, d.home.ID(), errdefs.New(errdefs.QueueFull, "too much is kept of other sessions already"))
+		d.loseSaved(ctx, errdefs.New(errdefs.QueueFull, "too much is kept of other sessions already"))
 	}
 	return n
 }

@@ -146,7 +146,7 @@ func (t *Turn) hookPayload(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	for key, value := range state {
+	for key, value := range driver.StateForTools(state) {
 		in.State[key] = value.Bytes
 	}
 	return msgpack.Marshal(in)

@@ -77,6 +77,7 @@ type Lifecycle struct {
 
 	homeless <-chan *Entry // the sessions from TakeDeparted that need a home; nil: there are none
 	stuck    stuckCalls
+	dueSaves sync.Map      // from *Entry to its home, a *pool.Member; see expectSaves
 	emptying sync.Once     // makes EmptyEndingWorkers run only once
 	emptied  chan struct{} // closed when EmptyEndingWorkers has finished
 

@@ -189,6 +189,7 @@ func (m *move) prepare(ctx context.Context, s State) error {
 		}
 		if !m.session.UsesMemory() { // Otherwise its checkpoint has the bytes.
 			m.lifecycle.logStateLost(m.from.ID, s.Record.Home, err)
+			m.lifecycle.markUnsaved(ctx, m.session)
 		}
 		return nil
 	}

@@ -90,6 +90,16 @@ type rules struct {
 	freesOwnWorker bool
 }
 
+// Under these rules only the save hook runs, and the session stays in its worker. They have the limits of a stop.
+//
+//nolint:gochecknoglobals // a table that never changes
+var (
+	// toStoreInPlace applies to a backup and to a copy.
+	toStoreInPlace = rules{wait: waitPatiently, save: saveLastRequired, stores: true}
+	// toTryInPlace applies to the trial before an upgrade.
+	toTryInPlace = rules{wait: waitBriefly, save: saveLastRequired}
+)
+
 func (r Reason) rules() rules {
 	return rules{wait: r.wait, save: r.save, takesOff: !r.keepsHome, homeEnds: r.homeEnds, stores: r.stores, freesOwnWorker: r.freesOwnWorker}
 }
@@ -148,7 +158,7 @@ type saveRule int
 
 const (
 	saveSkipped      saveRule = iota
-	saveMayFail               // after a failure, the session leaves without the hook's data
+	saveMayFail               // after a failure, the session leaves without the hook's data; see markUnsaved
 	saveUnlessWaived          // like saveRequired, unless move_without_save or a max_saved of 0 says otherwise
 	saveRequired              // after a failure, the session stays
 	saveLastRequired          // like saveRequired, with the wider limits of saveMayFail

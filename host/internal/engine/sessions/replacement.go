@@ -123,7 +123,7 @@ func (h *leavingHome) try(ctx context.Context, d *departure) (isOver bool) {
 		h.member.Pool().KeepFor(h.member, d.session.id, err)
 	}
 	if v == noSlot && d.mayCloseLater() {
-		if n := d.takeOff(); n.Due() {
+		if n := d.takeOff(ctx); n.Due() {
 			h.all.Go(func() { h.lifecycle.runCloseHook(ctx, n, moveHookWait) })
 		}
 		return true

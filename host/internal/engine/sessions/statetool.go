@@ -61,7 +61,8 @@ func (l *Lifecycle) readState(ctx context.Context, a stateAccess) (map[string]dr
 			return nil, driver.EpochFenced(a.session, record.Epoch, a.epoch)
 		}
 	}
-	return a.registry.State(ctx, a.session)
+	state, err := a.registry.State(ctx, a.session)
+	return driver.StateForTools(state), err
 }
 
 // SetState implements the host tool driver.StateSet. It applies the changes in args to the state of the calling tool's
@@ -71,7 +72,7 @@ func (l *Lifecycle) SetState(ctx context.Context, args []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	changes, err := sessionstate.DecodeChanges(args)
+	changes, err := sessionstate.DecodeChanges(args, l.Concurrent(a.session))
 	if err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ const minStopHookRun = 5 * time.Second
 
 // EndResources runs the save hooks and the stop hooks of the sessions whose homes are about to end with their pool or host.
 func (l *Lifecycle) EndResources(ctx context.Context, workers []poolstatus.Worker, timeLeft time.Duration) {
+	l.expectSaves(workers)
 	l.saveAhead(ctx, workers)
 	ctx, cancel := context.WithTimeout(ctx, max(timeLeft, minStopHookRun))
 	defer cancel()
@@ -76,6 +77,7 @@ func (l *Lifecycle) EmptyPool(ctx context.Context, p *pool.Pool) {
 		l.cutCalls(ctx, p)
 	}
 	l.saveTheRest(ctx, p.Workers())
+	l.markMissedSaves(ctx, p)
 	l.Evacuate(ctx, p.Workers())
 }
 
@@ -111,6 +113,7 @@ func (l *Lifecycle) SealMemory(ctx context.Context) {
 		workers = durability.WorkerStays
 	} else {
 		l.saveTheRest(ctx, l.pools.Workers(""))
+		l.markMissedSaves(ctx, nil)
 	}
 	stalled := time.AfterFunc(sealTime, cancel)
 	defer stalled.Stop()

@@ -262,6 +262,9 @@ func (t *Turn) rebind(ctx context.Context, m *pool.Member) (again bool, err erro
 	if m.Pool().Alive(s.home) {
 		return true, nil // the call that held the lock before has found a home
 	}
+	if err := t.refuseUnsaved(ctx, m); err != nil {
+		return false, err
+	}
 	record, err := b.write(ctx)
 	if err == nil {
 		home := t.homeOf(record, m)

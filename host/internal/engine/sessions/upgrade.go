@@ -17,9 +17,12 @@ const minLastSaves = 10 * time.Second
 // EndingWorkers lists the workers that the next host won't keep: draining workers, and those of the pools that it
 // replaces.
 func (l *Lifecycle) EndingWorkers() []poolstatus.Worker {
-	goesOn := func(w poolstatus.Worker) bool {
-		return w.State != poolstatus.WorkerDraining && !l.life.IsOutdated(w.Pool)
-	}
+	return l.workersEndingWith(l.life.IsOutdated)
+}
+
+// workersEndingWith is EndingWorkers for the pools that isOutdated picks.
+func (l *Lifecycle) workersEndingWith(isOutdated func(pool string) bool) []poolstatus.Worker {
+	goesOn := func(w poolstatus.Worker) bool { return w.State != poolstatus.WorkerDraining && !isOutdated(w.Pool) }
 	return slices.DeleteFunc(l.pools.Workers(""), goesOn)
 }
 
@@ -61,14 +64,14 @@ func (l *Lifecycle) emptyHomes(ctx context.Context, workers []poolstatus.Worker,
 			defer giveUp()
 			homes.Go(func() { l.awaitOnlyStuck(ctx, m); giveUp() })
 			l.EmptyHome(ctx, m)
-			l.reportUnsaved(m)
+			l.reportUnsaved(ctx, m)
 		})
 	}
 }
 
 // reportUnsaved logs how many sessions are still on a worker that is about to end, and records that their hooks were
 // missed.
-func (l *Lifecycle) reportUnsaved(m *pool.Member) {
+func (l *Lifecycle) reportUnsaved(ctx context.Context, m *pool.Member) {
 	left := l.AtHome(m)
 	if len(left) == 0 {
 		return
@@ -76,6 +79,7 @@ func (l *Lifecycle) reportUnsaved(m *pool.Member) {
 	l.log.Error("sessions go on under the next process without what their worker holds of them", "sessions", len(left), "worker", m.ID(),
 		"hint", "raise upgrade_wait if the worker's calls or hooks need longer; a strict session needs on_session_restore")
 	l.noteSkippedHooks(m)
+	l.markUnsaved(ctx, l.withHookData(m)...)
 }
 
 // TakeDeparted loads the data from the previous host's ExportDeparted. It must be called before Start.

@@ -25,8 +25,9 @@ func Encode(state map[string]driver.StateValue) ([]byte, error) {
 	return msgpack.Marshal(out)
 }
 
-// DecodeChanges reads the arguments of driver.StateSet.
-func DecodeChanges(args []byte) ([]driver.StateChange, error) {
+// DecodeChanges reads the arguments of driver.StateSet. In a concurrent session, a change without an expected version
+// expects the version that its call has read. In any other session, only the same call can have written the key since.
+func DecodeChanges(args []byte, isConcurrent bool) ([]driver.StateChange, error) {
 	if len(args) > maxStateCall {
 		return nil, errdefs.New(errdefs.PayloadTooLarge, "%d bytes of changes; at most %d", len(args), maxStateCall)
 	}
@@ -35,6 +36,7 @@ func DecodeChanges(args []byte) ([]driver.StateChange, error) {
 			Key      string  `msgpack:"key"`
 			Value    []byte  `msgpack:"value"`    // nil: delete the key
 			Expected *uint64 `msgpack:"expected"` // nil: any version
+			Read     *uint64 `msgpack:"read"`     // nil: the call hasn't read the key
 		} `msgpack:"changes"`
 	}
 	if err := msgpack.Unmarshal(args, &in); err != nil {
@@ -42,6 +44,12 @@ func DecodeChanges(args []byte) ([]driver.StateChange, error) {
 	}
 	changes := make([]driver.StateChange, 0, len(in.Changes))
 	for _, c := range in.Changes {
+		if c.Key == driver.UnsavedKey {
+			return nil, errdefs.New(errdefs.InvalidArguments, "the key %q of a state is the host's own; nothing was written", c.Key)
+		}
+		if c.Expected == nil && isConcurrent {
+			c.Expected = c.Read
+		}
 		change := driver.StateChange{Key: c.Key, Value: c.Value, Delete: c.Value == nil}
 		if c.Expected != nil {
 			change.Compare = true

@@ -99,12 +99,14 @@ class Adapter:
 
         It runs before the session leaves this worker in order: because the worker is replaced, the
         host stops, or the session sleeps, has been idle for an hour, or moves to another node. It
-        doesn't run after the death of a worker or a node.
+        also runs for a backup, a copy and an upgrade's trial, after which the session goes on here.
+        It doesn't run after the death of a worker or a node.
 
         The knobs ``save_timeout`` (5 s) and ``max_saved`` (1 MiB) limit it. If it raises or exceeds
-        them, the session stays in this worker, and a reload or a move fails, unless the knob
-        ``move_without_save`` is set. A worker that has to end passes None on instead, so there it
-        may return 64 MiB. In a stop it may also take a minute, unless ``shutdown_timeout`` is set.
+        them, the session stays in this worker, and a reload, a move or an upgrade fails. If the
+        worker has to end, the session's calls fail until someone accepts the loss, so there the
+        hook may return 64 MiB. In a stop it may also take a minute, unless ``shutdown_timeout`` is
+        set. With the knob ``move_without_save``, the session goes on with None instead.
         """
 
     def on_session_close(self, session: Session, moved: bool) -> Awaitable[None] | None:

@@ -23,6 +23,7 @@ from snakepit._sessions import memorytools
 from snakepit._sessions.folder import own_folder
 from snakepit._sessions.memory.askers import Askers
 from snakepit._sessions.memory.keeper import Keeper
+from snakepit._sessions.memory.layout import Saved
 from snakepit._sessions.memory.loss import MemoryLoss, combined
 from snakepit._sessions.memory.reclaimer import Reclaimer
 from snakepit._sessions.memory.setupfiles import SetupFiles
@@ -274,8 +275,8 @@ class Memories:
         stay.tracker.note(*image.as_read)
         stay.key_order.resume(list(memory), image.layout.places or [])
         stay.folder = self.folder_of(call.request.session)
-        if self._has_restore_hook and image.saved and image.saved.session == call.request.session:
-            stay.saved = image.saved
+        if self._has_restore_hook and image.saved:  # a copy's checkpoint names the original
+            stay.saved = Saved(call.request.session, image.saved.data)
         return stay
 
     def _restore(self, call: Call, opened: _Opened, ticket: bytes) -> Image:

@@ -114,7 +114,7 @@ class AsyncClient(Configured):
         The earlier calls of ``source`` end first. After an error with ``may_have_run``, the copy
         may exist. If a repeat raises ExistsError, the first attempt has made the copy.
 
-        The copy's first call runs ``on_session_restore`` with ``saved=None``. Copying doesn't count
+        The copy's ``on_session_restore`` gets what ``on_session_save`` gives. Copying doesn't count
         as a use of ``source``, which expires as it would have.
         """
         await self._query().copy_session(source, to)

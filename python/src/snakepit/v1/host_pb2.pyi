@@ -621,6 +621,18 @@ class CloseIdleSessionResponse(_message.Message):
     closed: bool
     def __init__(self, closed: bool = ...) -> None: ...
 
+class AcceptSessionLossRequest(_message.Message):
+    __slots__ = ("session",)
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    session: str
+    def __init__(self, session: _Optional[str] = ...) -> None: ...
+
+class AcceptSessionLossResponse(_message.Message):
+    __slots__ = ("had_loss",)
+    HAD_LOSS_FIELD_NUMBER: _ClassVar[int]
+    had_loss: bool
+    def __init__(self, had_loss: bool = ...) -> None: ...
+
 class CopySessionRequest(_message.Message):
     __slots__ = ("session", "to", "parent")
     SESSION_FIELD_NUMBER: _ClassVar[int]

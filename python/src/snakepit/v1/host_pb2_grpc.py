@@ -96,6 +96,11 @@ class HostStub(object):
                 request_serializer=snakepit_dot_v1_dot_host__pb2.CloseIdleSessionRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_host__pb2.CloseIdleSessionResponse.FromString,
                 _registered_method=True)
+        self.AcceptSessionLoss = channel.unary_unary(
+                '/snakepit.v1.Host/AcceptSessionLoss',
+                request_serializer=snakepit_dot_v1_dot_host__pb2.AcceptSessionLossRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_host__pb2.AcceptSessionLossResponse.FromString,
+                _registered_method=True)
         self.CopySession = channel.unary_unary(
                 '/snakepit.v1.Host/CopySession',
                 request_serializer=snakepit_dot_v1_dot_host__pb2.CopySessionRequest.SerializeToString,
@@ -224,6 +229,14 @@ class HostServicer(object):
     def CloseIdleSession(self, request, context):
         """CloseIdleSession ends a session unless it has had a call within a time. The node that owns it decides, and lets no call
         in between. Errors: unimplemented, also if the owner is of an earlier version.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def AcceptSessionLoss(self, request, context):
+        """AcceptSessionLoss lets a session go on whose calls fail because it has left its worker without its save hook's
+        result. Errors: session_not_found; session_expired.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -363,6 +376,11 @@ def add_HostServicer_to_server(servicer, server):
                     servicer.CloseIdleSession,
                     request_deserializer=snakepit_dot_v1_dot_host__pb2.CloseIdleSessionRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_host__pb2.CloseIdleSessionResponse.SerializeToString,
+            ),
+            'AcceptSessionLoss': grpc.unary_unary_rpc_method_handler(
+                    servicer.AcceptSessionLoss,
+                    request_deserializer=snakepit_dot_v1_dot_host__pb2.AcceptSessionLossRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_host__pb2.AcceptSessionLossResponse.SerializeToString,
             ),
             'CopySession': grpc.unary_unary_rpc_method_handler(
                     servicer.CopySession,
@@ -709,6 +727,33 @@ class Host(object):
             '/snakepit.v1.Host/CloseIdleSession',
             snakepit_dot_v1_dot_host__pb2.CloseIdleSessionRequest.SerializeToString,
             snakepit_dot_v1_dot_host__pb2.CloseIdleSessionResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def AcceptSessionLoss(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Host/AcceptSessionLoss',
+            snakepit_dot_v1_dot_host__pb2.AcceptSessionLossRequest.SerializeToString,
+            snakepit_dot_v1_dot_host__pb2.AcceptSessionLossResponse.FromString,
             options,
             channel_credentials,
             insecure,
