@@ -288,6 +288,10 @@ func TestSessionIsLostNoLongerThanItsSaveHookMayTake(t *testing.T) {
 		if took > 10*time.Second {
 			t.Errorf("it took %s", took)
 		}
+		r.fails(driver.Request{Tool: "say", Session: "s"}, errdefs.Conflict)
+		if _, err := r.AcceptSessionLoss(r.Context(), "s"); err != nil {
+			r.Error(err)
+		}
 		if out := r.must(driver.Request{Tool: "say", Session: "s", Payload: []byte("2")}); string(out) != "2" {
 			t.Errorf("%q, want a session that was restored from nothing", out)
 		}
@@ -474,6 +478,10 @@ func TestSaveHookThatNoSignalEndsHoldsUpItsSessionForSecondsOnly(t *testing.T) {
 		go func() { _ = r.Reload(r.Context(), "ml", host.ReloadOptions{}) }() // until the host ends
 		synctest.Wait()
 		time.Sleep(10 * time.Second) // its calls wait for SaveTimeout and the kill
+		r.fails(driver.Request{Tool: "say", Session: "s"}, errdefs.Conflict)
+		if _, err := r.AcceptSessionLoss(r.Context(), "s"); err != nil {
+			r.Error(err)
+		}
 		if out := r.must(driver.Request{Tool: "say", Session: "s", Payload: []byte("2")}); string(out) != "2" {
 			r.Errorf("%q, want a session that was restored from nothing", out)
 		}

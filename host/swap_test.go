@@ -177,7 +177,6 @@ func TestFailedSwapSaysThatTheOldWorkerHasEndedAndThePoolRecovers(t *testing.T) 
 }
 
 func TestChangeThatIsInterruptedDuringASwapIsUndone(t *testing.T) {
-	t.Parallel()
 	inBubble(t, (&fullMachine{gpus: 1}).change, func(r *rig) {
 		r.ready()
 		next := r.config()

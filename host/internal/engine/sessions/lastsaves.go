@@ -84,6 +84,7 @@ func (l *Lifecycle) storeSaved(ctx context.Context, s *Entry) error {
 // over. It repeats the hook for a session that has had a call since. Beyond timeForSaves the hooks get half of the last
 // checkpoints' time.
 func (l *Lifecycle) saveTheRest(ctx context.Context, workers []poolstatus.Worker) {
+	l.expectSaves(workers) // A call may have opened or restored a session since EndResources.
 	ctx, cancel := context.WithTimeout(ctx, l.timeForSaves()+checkpoint.SealTime(l.cfg.ShutdownTimeout)/2)
 	defer cancel()
 	l.atSavingHomes(workers, func(m *pool.Member) {

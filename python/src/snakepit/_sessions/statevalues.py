@@ -37,7 +37,7 @@ def encode(key: object, value: Any) -> bytes:
 def _refuse_unequal(key: object, value: Any, back: Any) -> None:
     """Compares item by item, since ``==`` says that a list with a NaN or an array differs."""
     kind: type = type(back)
-    if kind in (list, tuple, dict) and isinstance(value, kind) and len(value) == len(back):  # type: ignore[arg-type]  # it's a container
+    if kind in (list, tuple, dict) and isinstance(value, kind) and len(value) == len(back):
         for item, item_back in zip(_items(value), _items(back), strict=True):
             _refuse_unequal(key, item, item_back)
         return
