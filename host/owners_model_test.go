@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -306,6 +307,11 @@ func (m *ownersModel) check(rt *rapid.T) {
 	}
 }
 
+// isUnsaved reports the refusal of a session whose worker has died in the save hook of a node's stop.
+func isUnsaved(err error) bool {
+	return errdefs.ReasonOf(err) == errdefs.Conflict && strings.Contains(errdefs.Of(err).Hint, "accept-loss")
+}
+
 // finish ends everything: then every call has its one answer, and every session answers.
 func (m *ownersModel) finish() {
 	for slices.ContainsFunc(m.ids, func(id string) bool { return m.down[id] }) {
@@ -316,7 +322,7 @@ func (m *ownersModel) finish() {
 	for i, c := range m.pending {
 		select {
 		case err := <-c.done:
-			if !m.may(err) {
+			if !m.may(err) && !isUnsaved(err) {
 				m.Fatalf("call %d of %s: %v", i, c.session, err)
 			}
 		default:
@@ -324,6 +330,9 @@ func (m *ownersModel) finish() {
 		}
 	}
 	for _, id := range m.sessions {
+		for _, via := range m.ids {
+			_, _ = m.nodes.rigs[via].AcceptSessionLoss(context.Background(), id) // The session may have had no call.
+		}
 		for _, via := range m.ids {
 			if _, err := m.nodes.rigs[via].do(context.Background(), m.request(id)); err != nil && (id != "strict" || !m.may(err)) {
 				m.Fatalf("in the end, %s via %s: %v", id, via, err)
