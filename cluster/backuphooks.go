@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -26,10 +27,12 @@ func (b *memoryBackup) addHookData(ctx context.Context, save checkpoint.SaveHook
 	saving, cancel := context.WithCancel(ctx)
 	defer cancel()
 	rows, saves := b.rowsWithWorkers(), make(chan hookSave)
-	go func() {
+	var sender sync.WaitGroup
+	defer sender.Wait()
+	sender.Go(func() {
 		defer close(saves)
 		saveAll(saving, rows, save, saves)
-	}()
+	})
 	for s := range saves {
 		if err == nil {
 			err = b.addSave(ctx, s)

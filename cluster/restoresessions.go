@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/checkpoint/recordwire"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/fsm"
-	"github.com/snakepit-go/snakepit/internal/fsm/tables"
 	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -201,7 +201,7 @@ func (r *sessionRestore) propose(ctx context.Context, row *fsm.Session) (*fsm.Se
 	defer cancel()
 	command := fsm.RestoreSession(row, r.node.cfg.MaxSessions, r.how.Replace)
 	if record := r.memory.recordOf(row); record != nil {
-		command.GetRestoreSession().Session.Memory = tables.MemoryToWire(record)
+		command.GetRestoreSession().Session.Memory = recordwire.Encode(record)
 		command.GetRestoreSession().WithMemory = true
 	}
 	o, err := r.node.propose(ctx, command)

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/checkpoint/recordwire"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/fsm/tables"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -48,11 +49,11 @@ func (s *state) readChange(c recordCommand) (change recordChange, err error) {
 	if change.session, err = s.findAt(driver.SessionID(c.GetId()), c.GetEpoch()); err != nil {
 		return change, err
 	}
-	if change.from, err = tables.HashFromWire(c.GetFromManifest()); err != nil {
+	if change.from, err = recordwire.DecodeHash(c.GetFromManifest()); err != nil {
 		return change, err
 	}
 	change.last = tables.MemoryOrZero(change.session.Memory)
-	change.next, err = tables.MemoryFromWire(c.GetMemory())
+	change.next, err = recordwire.Decode(c.GetMemory())
 	return change, err
 }
 
@@ -88,7 +89,7 @@ func (s *state) setMemoryNodes(c *snakepitv1.SetMemoryNodes) error {
 	if missing != nil {
 		return missing
 	}
-	manifest, err := tables.HashFromWire(c.GetManifest())
+	manifest, err := recordwire.DecodeHash(c.GetManifest())
 	if err != nil {
 		return err
 	}

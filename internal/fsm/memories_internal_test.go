@@ -11,6 +11,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
+	"github.com/snakepit-go/snakepit/internal/checkpoint/recordwire"
 	"github.com/snakepit-go/snakepit/internal/fsm/tables"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -31,7 +32,7 @@ func TestRecordOfMemoryCrossesTheWire(t *testing.T) {
 func TestOpenSessionBringsNoRecordOfMemory(t *testing.T) {
 	t.Parallel()
 	open := openSession(named("a"), 10)
-	open.GetOpenSession().Session.Memory = tables.MemoryToWire(new(checkpointtest.Sample(1)))
+	open.GetOpenSession().Session.Memory = recordwire.Encode(new(checkpointtest.Sample(1)))
 	if got := newBench().apply(t, open)[0].Session; got.Memory != nil {
 		t.Errorf("the session has %+v", got.Memory)
 	}

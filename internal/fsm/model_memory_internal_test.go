@@ -7,6 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
+	"github.com/snakepit-go/snakepit/internal/checkpoint/recordwire"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/fsm/tables"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -53,7 +54,7 @@ func (m *registryModel) missing(id driver.SessionID) errdefs.Reason {
 func (m *registryModel) setMemory(rt *rapid.T, c *snakepitv1.SetMemory) errdefs.Reason {
 	id := driver.SessionID(c.GetId())
 	has, from := tables.MemoryOrZero(m.memories[id]), hashOf(c.GetFromManifest())
-	next, err := tables.MemoryFromWire(c.GetMemory())
+	next, err := recordwire.Decode(c.GetMemory())
 	switch {
 	case err != nil:
 		rt.Fatal(err)
@@ -74,7 +75,7 @@ func (m *registryModel) setMemory(rt *rapid.T, c *snakepitv1.SetMemory) errdefs.
 func (m *registryModel) patchMemory(rt *rapid.T, c *snakepitv1.PatchMemory) errdefs.Reason {
 	id := driver.SessionID(c.GetId())
 	has := tables.MemoryOrZero(m.memories[id])
-	next, err := tables.MemoryFromWire(c.GetMemory())
+	next, err := recordwire.Decode(c.GetMemory())
 	switch {
 	case err != nil:
 		rt.Fatal(err)

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/checkpoint/recordwire"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/fsm/tables"
 	"github.com/snakepit-go/snakepit/internal/names"
@@ -17,7 +18,7 @@ func (s *state) restoreSession(c *snakepitv1.RestoreSession, epoch uint64) Outco
 	if err != nil {
 		return refused(err)
 	}
-	saved, invalid := tables.MemoryFromWire(c.GetSession().GetMemory())
+	saved, invalid := recordwire.Decode(c.GetSession().GetMemory())
 	if invalid != nil {
 		return refused(errdefs.Of(invalid))
 	}

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/snakepit-go/snakepit/internal/checkpoint/recordwire"
 	"github.com/snakepit-go/snakepit/internal/driver"
-	"github.com/snakepit-go/snakepit/internal/fsm/tables"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -68,7 +68,7 @@ func rowToWire(r *Session) *snakepitv1.SessionRecord {
 // savedSession has the session's state and the record of its memory as well.
 func savedSession(r *Session) *snakepitv1.SessionRecord {
 	w := rowToWire(r)
-	w.Memory = tables.MemoryToWire(r.Memory)
+	w.Memory = recordwire.Encode(r.Memory)
 	for _, key := range slices.Sorted(maps.Keys(r.Values)) {
 		v := r.Values[key]
 		w.State = append(w.State, &snakepitv1.StateEntry{Key: key, Value: v.Bytes, Version: v.Version})
@@ -79,7 +79,7 @@ func savedSession(r *Session) *snakepitv1.SessionRecord {
 // savedFromWire reads what savedSession wrote. It fails for a record of memory that is beyond its limits.
 func savedFromWire(w *snakepitv1.SessionRecord) (Session, error) {
 	r := rowFromWire(w)
-	record, err := tables.MemoryFromWire(w.GetMemory())
+	record, err := recordwire.Decode(w.GetMemory())
 	if record.Exists() {
 		r.Memory = new(record)
 	}

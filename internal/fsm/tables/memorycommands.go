@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/checkpoint/recordwire"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -16,7 +17,7 @@ import (
 // SetMemory is the command of checkpoint.Registry.SetMemory.
 func SetMemory(id driver.SessionID, epoch uint64, from checkpoint.Hash, next checkpoint.Record) *snakepitv1.RegistryCommand {
 	return &snakepitv1.RegistryCommand{Command: &snakepitv1.RegistryCommand_SetMemory{
-		SetMemory: &snakepitv1.SetMemory{Id: string(id), Epoch: epoch, FromManifest: hashToWire(from), Memory: MemoryToWire(new(next.Clone()))},
+		SetMemory: &snakepitv1.SetMemory{Id: string(id), Epoch: epoch, FromManifest: recordwire.EncodeHash(from), Memory: recordwire.Encode(new(next.Clone()))},
 	}}
 }
 
@@ -25,7 +26,7 @@ func PatchMemory(id driver.SessionID, epoch uint64, from checkpoint.Version, cha
 	next.Manifest, next.Patch, next.Nodes = checkpoint.Hash{}, "", nil
 	return &snakepitv1.RegistryCommand{Command: &snakepitv1.RegistryCommand_PatchMemory{
 		PatchMemory: &snakepitv1.PatchMemory{
-			Id: string(id), Epoch: epoch, FromManifest: hashToWire(from.Manifest), FromPatch: from.Patch, Change: []byte(change), Memory: MemoryToWire(&next),
+			Id: string(id), Epoch: epoch, FromManifest: recordwire.EncodeHash(from.Manifest), FromPatch: from.Patch, Change: []byte(change), Memory: recordwire.Encode(&next),
 		},
 	}}
 }
@@ -33,7 +34,7 @@ func PatchMemory(id driver.SessionID, epoch uint64, from checkpoint.Version, cha
 // SetMemoryNodes is the command of checkpoint.Registry.SetNodes.
 func SetMemoryNodes(id driver.SessionID, manifest checkpoint.Hash, nodes []string) *snakepitv1.RegistryCommand {
 	return &snakepitv1.RegistryCommand{Command: &snakepitv1.RegistryCommand_SetMemoryNodes{
-		SetMemoryNodes: &snakepitv1.SetMemoryNodes{Id: string(id), Manifest: hashToWire(manifest), Nodes: slices.Clone(nodes)},
+		SetMemoryNodes: &snakepitv1.SetMemoryNodes{Id: string(id), Manifest: recordwire.EncodeHash(manifest), Nodes: slices.Clone(nodes)},
 	}}
 }
 

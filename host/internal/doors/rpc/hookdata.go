@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
+	"github.com/snakepit-go/snakepit/internal/checkpoint/recordwire"
 	"github.com/snakepit-go/snakepit/internal/driver"
-	"github.com/snakepit-go/snakepit/internal/fsm/tables"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -28,7 +28,7 @@ func (p *peers) SaveSession(ctx context.Context, node string, id driver.SessionI
 	if err != nil {
 		return checkpoint.Record{}, peerError(ctx, node, err, !mayHaveRun) // A second save does no harm.
 	}
-	return tables.MemoryFromWire(r.GetMemory())
+	return recordwire.Decode(r.GetMemory())
 }
 
 // SaveSession implements [snakepitv1.PeerServer].
@@ -47,5 +47,5 @@ func (s *PeerServer) SaveSession(ctx context.Context, req *snakepitv1.PeerSaveSe
 	case !saved.Exists():
 		return &snakepitv1.PeerSaveSessionResponse{}, nil
 	}
-	return &snakepitv1.PeerSaveSessionResponse{Memory: tables.MemoryToWire(&saved)}, nil
+	return &snakepitv1.PeerSaveSessionResponse{Memory: recordwire.Encode(&saved)}, nil
 }

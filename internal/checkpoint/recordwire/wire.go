@@ -1,4 +1,6 @@
-package tables
+// Package recordwire converts the record of a session's memory to and from its message, for the registry and for the
+// requests between nodes.
+package recordwire
 
 import (
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -9,21 +11,13 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// MemoryOrZero returns the record, or the zero record for nil.
-func MemoryOrZero(r *checkpoint.Record) checkpoint.Record {
-	if r == nil {
-		return checkpoint.Record{}
-	}
-	return *r
-}
-
-// MemoryToWire returns nil for nil.
-func MemoryToWire(r *checkpoint.Record) *snakepitv1.MemoryRecord {
+// Encode returns nil for nil.
+func Encode(r *checkpoint.Record) *snakepitv1.MemoryRecord {
 	if r == nil {
 		return nil
 	}
 	w := &snakepitv1.MemoryRecord{
-		Number: r.Number, Manifest: hashToWire(r.Manifest), Size: r.Size, Nodes: r.Nodes, StateDigest: r.StateDigest, LeftOut: r.LeftOut,
+		Number: r.Number, Manifest: EncodeHash(r.Manifest), Size: r.Size, Nodes: r.Nodes, StateDigest: r.StateDigest, LeftOut: r.LeftOut,
 		Worker: string(r.Worker), Stay: r.Stay, Asleep: r.Asleep, Sync: r.Sync, Lost: r.Lost, LostUnknown: r.LostUnknown,
 		Failing: r.Failing,
 	}
@@ -36,9 +30,9 @@ func MemoryToWire(r *checkpoint.Record) *snakepitv1.MemoryRecord {
 	return w
 }
 
-// MemoryFromWire returns the zero record for nil. It fails with invalid_arguments for a field beyond its limit.
-func MemoryFromWire(w *snakepitv1.MemoryRecord) (checkpoint.Record, error) {
-	manifest, err := HashFromWire(w.GetManifest())
+// Decode returns the zero record for nil. It fails with invalid_arguments for a field beyond its limit.
+func Decode(w *snakepitv1.MemoryRecord) (checkpoint.Record, error) {
+	manifest, err := DecodeHash(w.GetManifest())
 	if err != nil {
 		return checkpoint.Record{}, err
 	}
@@ -53,8 +47,8 @@ func MemoryFromWire(w *snakepitv1.MemoryRecord) (checkpoint.Record, error) {
 	return r, r.Validate()
 }
 
-// HashFromWire reads no bytes as the zero hash. It fails with invalid_arguments for a wrong length.
-func HashFromWire(b []byte) (checkpoint.Hash, error) {
+// DecodeHash reads no bytes as the zero hash. It fails with invalid_arguments for a wrong length.
+func DecodeHash(b []byte) (checkpoint.Hash, error) {
 	var h checkpoint.Hash
 	if len(b) != 0 && len(b) != len(h) {
 		return h, errdefs.New(errdefs.InvalidArguments, "the hash of a manifest has %d bytes, not %d", len(h), len(b))
@@ -63,7 +57,8 @@ func HashFromWire(b []byte) (checkpoint.Hash, error) {
 	return h, nil
 }
 
-func hashToWire(h checkpoint.Hash) []byte {
+// EncodeHash returns nil for the zero hash.
+func EncodeHash(h checkpoint.Hash) []byte {
 	if h.IsZero() {
 		return nil
 	}
