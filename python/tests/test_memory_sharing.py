@@ -77,8 +77,16 @@ def test_frame_over_an_array_is_refused_with_both_keys(is_restored):
     if is_restored:
         values = Session(values=values).load()["values"]
     refused = left_out(values=values, other=np.zeros(2), frame=pd.DataFrame(values, copy=False))
-    assert list(refused) == ["frame"]
-    assert "an array in the key 'values'" in refused["frame"]
+    assert list(refused) == ["values"]
+    assert "a data frame in the key 'frame'" in refused["values"]
+
+
+def test_groupby_of_a_frame_is_kept():
+    frame = pd.DataFrame({"text": ["a", "b", "a"], "number": [1, 2, 1], "size": [1.0, 2.0, 3.0]})
+    groups = {key: frame.groupby(key)["size"] for key in ("text", "number")}
+    sums = [group.sum().tolist() for group in groups.values()]
+    loaded = Session(frame=frame, rolling=frame["size"].rolling(2), **groups).load()
+    assert [loaded[key].sum().tolist() for key in groups] == sums
 
 
 def test_view_of_an_array_of_objects_is_refused_with_both_keys():
@@ -116,8 +124,8 @@ def test_tensors_with_their_own_pickle_share_one_storage(monkeypatch, is_on_devi
 def test_tensor_over_an_array_is_refused_with_both_keys():
     torch = pytest.importorskip("torch")
     values, weights = np.zeros(4), torch.zeros(4)
-    assert "'values'" in left_out(values=values, tensor=torch.from_numpy(values))["tensor"]
-    assert "'view'" in left_out(weights=weights, view=weights.numpy())["weights"]
+    assert "'tensor'" in left_out(values=values, tensor=torch.from_numpy(values))["values"]
+    assert "'weights'" in left_out(weights=weights, view=weights.numpy())["view"]
     assert left_out(values=values, weights=weights, half=weights[:2]) == {}
 
 

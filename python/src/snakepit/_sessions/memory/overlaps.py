@@ -23,6 +23,7 @@ from snakepit._sessions.memory.layout import MIN_PART
 from snakepit._sessions.memory.mappings import address_of
 from snakepit._sessions.memory.sharedbytes import MAX_WORK, Conflict, Family, Span
 from snakepit._sessions.pickling.deferred import Call
+from snakepit._values.libraries import is_from
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -91,6 +92,8 @@ class Overlaps:
         frame = getattr(sys.modules.get("pandas.core.generic"), "NDFrame", ())
         if issubclass(kind, (frame, getattr(sys.modules.get("pandas"), "Index", ()))):
             return lambda value: self._set_apart(value, usual(value))
+        if is_from(kind, "pandas") and not issubclass(kind, _extension_array()):
+            return functools.partial(self._reduce_view_of_frame, usual)
         return usual
 
     def _set_apart(self, value: Any, reduced: Any) -> Any:
@@ -106,6 +109,13 @@ class Overlaps:
             if manager is not None:  # an index can't be written
                 self._note(array, _owner_of(array), Family.FRAMES)
         return reduced
+
+    def _reduce_view_of_frame(self, usual: Callable[[Any], Any], value: Any) -> Any:
+        """Leaves out the columns by which a groupby or its like only reads its frame."""
+        self._apart.update(
+            {id(array): array for array in arrays_in(getattr(value, "__dict__", {}))}
+        )
+        return usual(value)
 
     def reduce_array(self, array: Any) -> Any:
         """Reduces an array of numpy's own class."""
@@ -221,10 +231,14 @@ def _bounds_at(array: Any, address: int) -> tuple[int, int]:
     return first, first + sum(map(abs, spans)) + array.itemsize
 
 
+def _extension_array() -> Any:
+    return getattr(sys.modules.get("pandas.api.extensions"), "ExtensionArray", ())
+
+
 def arrays_in(values: object) -> Iterator[Any]:
     """Gives an array, or those that an extension array of pandas consists of."""
     array = getattr(sys.modules.get("numpy"), "ndarray", ())
-    extension = getattr(sys.modules.get("pandas.api.extensions"), "ExtensionArray", ())
+    extension = _extension_array()
     waiting, seen = [values], set()
     while waiting:
         found = waiting.pop()

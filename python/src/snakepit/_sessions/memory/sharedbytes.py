@@ -25,7 +25,7 @@ class Family(enum.Enum):
     FRAMES = "a data frame"
     """pandas copies them before a write could show in another frame."""
     STORAGE = "a tensor"
-    COPY = "an array of objects, or one with its own pickle"
+    COPY = "an array of objects or of a subclass"
 
 
 class Span(NamedTuple):
@@ -86,7 +86,8 @@ def conflict_in(group: list[Span]) -> Conflict | None:
     for one in (span for span in writable if span.family is not Family.VIEWS):
         for other in writable:
             if other is not one and _come_apart(one, other):
-                return Conflict(other, one)
+                is_frame = other.family is Family.FRAMES  # a frame's column is easier to copy
+                return Conflict(other, one) if is_frame else Conflict(one, other)
     return None
 
 
