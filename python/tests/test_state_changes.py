@@ -93,6 +93,50 @@ def test_a_key_gives_one_object_until_it_is_assigned():
     assert run(work, {"a": {"deep": {1}}, "b": []}) == (True, {"a": {"other": [4]}})
 
 
+@pytest.mark.parametrize("wrap", [lambda cart: cart, lambda cart: {"cart": cart}])
+def test_a_value_that_is_assigned_to_a_second_key_is_a_copy_there(wrap):
+    def work(state):
+        state["undo"] = wrap(state["cart"])
+        cart = state["cart"]
+        cart.append(2)
+        state["cart"] = cart
+        state["cart"].append(3)
+        cart.append(4)
+
+    assert run(work, {"cart": [1]}) == (None, {"undo": wrap([1]), "cart": [1, 2, 3, 4]})
+
+
+def test_a_default_that_sessions_share_is_not_changed():
+    default = {"items": []}
+    assert run(lambda state: state.setdefault("cart", default)["items"].append("tea")) == (
+        None,
+        {"cart": {"items": ["tea"]}},
+    )
+    assert default == {"items": []}
+
+
+def test_changes_of_an_assigned_object_and_of_its_copy_fail_the_call():
+    def work(state):
+        state["cart"] = cart = []
+        state["cart"].append("tea")
+        cart.append("milk")
+
+    error, stored = run(work)
+    assert "changed both" in error.message
+    assert stored == {"cart": []}
+
+
+def test_a_thread_that_outlasts_its_tool_stores_its_change():
+    @tool
+    def add(ctx: Context):
+        cart, has_returned = ctx.session.state.setdefault("cart", []), threading.Event()
+        ctx.thread(lambda: has_returned.wait(0.02) or cart.append("tea"))
+
+    with Harness(add, session="s") as tools:
+        tools.call("add")
+        assert tools.state() == {"cart": ["tea"]}
+
+
 def test_a_call_that_only_reads_writes_nothing():
     @tool
     def read(ctx: Context):

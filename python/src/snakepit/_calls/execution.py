@@ -9,7 +9,7 @@ import traceback
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from snakepit._calls.call import Encoded
-from snakepit._sessions.state import store_changed, store_changed_async
+from snakepit._sessions.state import StatePort, store_changed, store_changed_async
 from snakepit._tools.tothread import to_thread
 
 if TYPE_CHECKING:
@@ -29,9 +29,6 @@ def run_tool(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
     if found is not None:
         return Encoded(found)
     value = _run(call, positional, named)
-    if call.has_threads():  # one may still fail the call
-        with call.mask_interrupt():
-            call.end_threads()
     return _kept(call, call.cached, value)
 
 
@@ -55,9 +52,28 @@ def _run(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
         raise
     if call.in_child():
         end_child(None)
-    if call.live_state is not None:
-        store_changed(call.live_state)
+    finish(call, call)
     return value
+
+
+def finish(call: Call | None, port: StatePort) -> None:
+    """Follows a tool's return. Its threads may still fail the call, or change the state in place.
+
+    call is None on the fast path, unless the call has been promoted.
+    """
+    if call is not None and call.has_threads():
+        with call.mask_interrupt():
+            call.end_threads()
+    if port.live_state is not None:
+        store_changed(port.live_state)
+
+
+async def finish_async(call: Call | None, port: StatePort) -> None:
+    """Does what finish does, on an event loop."""
+    if call is not None and call.has_threads():
+        await to_thread(call.end_threads)
+    if port.live_state is not None:
+        await store_changed_async(port.live_state)
 
 
 def end_child(failure: BaseException | None) -> NoReturn:
@@ -107,8 +123,6 @@ async def run_async_tool(call: Call, positional: list[Any], named: dict[str, Any
     value = await _run_async(call, positional, named)
     if call.in_child():
         return value
-    if call.has_threads():  # one may still fail the call
-        await to_thread(call.end_threads)
     return _kept(call, call.cached, value)
 
 
@@ -118,8 +132,8 @@ async def _run_async(call: Call, positional: list[Any], named: dict[str, Any]) -
         value = await value
     if _streams(call, value):
         value = await async_result_of(call, value)
-    if call.live_state is not None and not call.in_child():
-        await store_changed_async(call.live_state)
+    if not call.in_child():
+        await finish_async(call, call)
     return value
 
 

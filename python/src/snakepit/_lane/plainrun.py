@@ -11,9 +11,8 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 from snakepit import _values
 from snakepit._api import context, mcpclient
 from snakepit._calls.call import Encoded
-from snakepit._calls.execution import async_result_of, end_child, result_of
+from snakepit._calls.execution import async_result_of, end_child, finish, finish_async, result_of
 from snakepit._lane.forms import codec_for
-from snakepit._sessions.state import store_changed, store_changed_async
 from snakepit._telemetry import tracing
 
 if TYPE_CHECKING:
@@ -44,8 +43,8 @@ def run_tool(plain: PlainCall) -> Outcome:
             value = plain.tool.function(**named)
             if type(value) in _UNFINISHED:
                 value = result_of(plain.promoted(), value)
-            if plain.live_state is not None and not plain.path.in_child:
-                store_changed(plain.live_state)
+            if (plain.call or plain.live_state is not None) and not plain.path.in_child:
+                finish(plain.call, plain)
         finally:
             token.disarm()
         return _encoded(plain, value), None
@@ -66,8 +65,8 @@ async def run_async_tool(plain: PlainCall) -> Outcome:
             value = await value
         if type(value) is AsyncGeneratorType:
             value = await async_result_of(plain.promoted(), value)
-        if plain.live_state is not None and not plain.path.in_child:
-            await store_changed_async(plain.live_state)
+        if (plain.call or plain.live_state is not None) and not plain.path.in_child:
+            await finish_async(plain.call, plain)
         return _encoded(plain, value), None
     except BaseException as e:  # noqa: BLE001  as in run_tool
         return _failed(plain, e, has_run=named is not None)

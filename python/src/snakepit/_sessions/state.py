@@ -114,7 +114,10 @@ class State(MutableMapping[str, Any]):
             raise KeyError(key)
         live = None if self._live is None else self._live.find(key, entry.data)
         if live is None:
-            return self._keep_live(key, entry, _values.decode(entry.data))
+            value = _values.decode(entry.data)
+            if type(value) in SCALARS:
+                return value
+            live = self._live_values().add_read(key, entry.data, LiveValue(value, entry.version))
         live.version = entry.version
         return live.value
 
@@ -172,14 +175,11 @@ class State(MutableMapping[str, Any]):
             self._read_versions[key] = _version(entry)
         return entry
 
-    def _keep_live(self, key: str, entry: _Entry, value: Any) -> Any:
-        """Gives the call's one object for an entry, which is value unless there is another."""
-        if type(value) in SCALARS:
-            return value
+    def _live_values(self) -> LiveValues:
         # setdefault is atomic, and several threads may be the first.
         live: LiveValues = vars(self).setdefault("_live", LiveValues())
         self._port.live_state = self
-        return live.add(key, entry.data, LiveValue(value, entry.version)).value
+        return live
 
     def _read(self) -> dict[str, _Entry]:
         if self._port.ended:
@@ -385,7 +385,7 @@ class State(MutableMapping[str, Any]):
         return changes
 
     def _note_written(self, values: Mapping[str, Any], changes: list[Change], version: int) -> None:
-        """Makes the written objects the live ones, as in a dict."""
+        """Follows the written objects, which the tool may go on changing."""
         if self._live is not None:
             self._live.forget({change["key"] for change in changes})
         read = self._read_versions or {}
@@ -393,8 +393,9 @@ class State(MutableMapping[str, Any]):
             key: str = change["key"]
             if key in read:
                 read[key] = version if "value" in change else 0
-            if "value" in change:
-                self._keep_live(key, _Entry(change["value"], version), values[key])
+            if "value" in change and type(values[key]) not in SCALARS:
+                written = LiveValue(values[key], version)
+                self._live_values().add_assigned(key, change["value"], written)
 
     def _begin_write(self) -> object:
         mine = self._write_mark = object()

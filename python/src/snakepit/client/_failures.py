@@ -12,8 +12,8 @@ from google.protobuf import empty_pb2
 from snakepit import errors
 from snakepit._calls import origins, wire
 
-# gRPC's words for a request that got no connection. With any other words it may have been sent.
 _MAX_PAYLOAD: Final = 256 << 20  # the highest value of the knob max_payload
+# gRPC's words for a request that got no connection. With any other words it may have been sent.
 _NOT_SENT: Final = re.compile(r"\w+ to connect to all addresses|DNS resolution|errors resolving")
 _REFUSALS: Final = {
     "UNAUTHENTICATED": "unauthenticated",
