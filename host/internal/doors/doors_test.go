@@ -147,7 +147,7 @@ func newNode(t *testing.T) *node {
 	must(t, err)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
-	n := &node{Peers: here.Peers(), address: listener.Addr().String(), forwarded: make(chan driver.Request, 1)}
+	n := &node{SessionPeers: here.Peers(), address: listener.Addr().String(), forwarded: make(chan driver.Request, 1)}
 	n.engine, err = host.New(host.Config{Node: "here", Registry: here, Peers: n, Launcher: &drivertest.Launcher{}})
 	must(t, err)
 	var running sync.WaitGroup
