@@ -116,16 +116,33 @@ func TestDamagedFileOfAHostGivesNoWrongAnswerAndNoUntoldLoss(t *testing.T) {
 	}
 }
 
-func TestHostWithCheckpointsAndNoRegistryNeedsConsent(t *testing.T) {
+func TestHostThatHasLostItsRegistryNeedsConsent(t *testing.T) {
 	t.Parallel()
-	h := newPlace(t).diaryHost(t, "pool_size=1")
-	h.session(t, "ann").add(1)
-	h.stop(t, syscall.SIGTERM)
-	if err := os.RemoveAll(filepath.Join(h.dataDir(), "registry")); err != nil {
+	for name, alsoMissing := range map[string]string{"without checkpoints": "memory", "of an earlier version": "has-registry"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := newPlace(t).diaryHost(t, "pool_size=1")
+			h.session(t, "ann").add(1)
+			h.stop(t, syscall.SIGTERM)
+			if err := errors.Join(os.RemoveAll(filepath.Join(h.dataDir(), "registry")), os.RemoveAll(filepath.Join(h.dataDir(), alsoMissing))); err != nil {
+				t.Fatal(err)
+			}
+			if _, isAccepted := serveDamaged(t, h.place, h.dataDir()); !isAccepted {
+				t.Error("the host has begun a new registry unasked")
+			}
+		})
+	}
+}
+
+func TestUsersOwnFolderNamedMemoryIsNoSignOfALostRegistry(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	data := filepath.Join(p.dir, "data")
+	if err := os.MkdirAll(filepath.Join(data, "memory", "notes"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if _, isAccepted := serveDamaged(t, h.place, h.dataDir()); !isAccepted {
-		t.Error("the host has begun a new registry unasked")
+	if _, isAccepted := serveDamaged(t, p, data); isAccepted {
+		t.Error("a new data directory is refused")
 	}
 }
 

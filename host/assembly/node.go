@@ -34,6 +34,7 @@ func (h *Host) openNode(ctx context.Context) (err error) {
 	if h.registry, err = h.node.OpenRegistry(ctx); err != nil {
 		return err
 	}
+	h.markRegistry()
 	if err := h.node.AwaitQuorum(ctx); err != nil {
 		return err
 	}

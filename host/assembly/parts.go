@@ -101,7 +101,17 @@ func (h *Host) openRegistry(ctx context.Context) (err error) {
 		Dir: h.dirs.Registry(), Node: h.set.host.Node, MaxSessions: h.set.host.MaxSessions, Logger: h.logger,
 		OnOverrides: h.applied.onOverrides,
 	})
+	if err == nil {
+		h.markRegistry()
+	}
 	return err
+}
+
+// markRegistry only logs an error, since a host must start on a full disk. The next start tries again.
+func (h *Host) markRegistry() {
+	if err := datadir.MarkRegistry(h.dirs.Data()); err != nil {
+		h.logger.Warn("the next start may not notice a missing registry", "error", err)
+	}
 }
 
 // makeReloader makes the parts that change pools. It precedes the engine, whose pools depend on deploys and overrides.

@@ -1,21 +1,42 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 
+	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
-// CheckRegistry fails if a single host's data directory has checkpoints and no registry. A new registry
-// would serve each of their sessions as an empty one.
-func CheckRegistry(dataDir string) error {
-	folders := foldersIn(dataDir)
-	if !isEmptyFolder(folders.Registry) || isEmptyFolder(folders.Memory) {
+const (
+	// registryMarker is beside the registry's folder from the first time that a host has opened the registry.
+	registryMarker = "has-registry"
+	// memoryFormatFile is in each folder of checkpoints. It stands in for the marker, which earlier versions don't write.
+	memoryFormatFile = "format"
+)
+
+// MarkRegistry records durably that a data directory has a registry, so that [CheckRegistry] notices its loss.
+func MarkRegistry(dataDir string) error {
+	path := filepath.Join(dataDir, registryMarker)
+	if existing(path) != "" {
 		return nil
 	}
-	e := errdefs.New(errdefs.Internal, "%s is missing or empty, but %s shows that the host has had sessions", folders.Registry, folders.Memory)
+	const text = "This file lets the host notice if the folder named registry is missing.\n"
+	return files.Replace(path, []byte(text), files.Options{})
+}
+
+// CheckRegistry fails if a single host's data directory has had a registry, and has none now. A new registry
+// would serve each of the sessions as an empty one.
+func CheckRegistry(dataDir string) error {
+	folders := foldersIn(dataDir)
+	evidence := cmp.Or(existing(filepath.Join(dataDir, registryMarker)), existing(filepath.Join(folders.Memory, memoryFormatFile)))
+	if evidence == "" || !isEmptyFolder(folders.Registry) {
+		return nil
+	}
+	e := errdefs.New(errdefs.Internal, "%s is missing or empty, but %s shows that the host has had a registry", folders.Registry, evidence)
 	e.Hint = "bring the folder back, restore a backup, or accept the loss of all sessions by `snakepit cluster recover --yes --data-dir " + dataDir + "`"
 	return e
 }
