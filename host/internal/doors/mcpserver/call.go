@@ -65,7 +65,7 @@ func (s *server) callTool(ctx context.Context, t driver.OfferedTool, r *mcp.Call
 	if err := missingCapability(c, out.End); err != nil {
 		return nil, err
 	}
-	return withSessionName(s.toolResult(t, out.End), in.newSession), nil
+	return withSessionName(s.toolResult(t, out.End), s.begunSession(ctx, t, in.newSession, out.End)), nil
 }
 
 // isJobID reports whether rand.Text may have made a text. A later Go may make longer ones.

@@ -124,7 +124,7 @@ func (h *fakeHost) Run(ctx context.Context, r driver.Request, each func(driver.M
 		e.Hint = "try a smaller one"
 		return e
 	case "reads_session":
-		return &errdefs.Error{Reason: errdefs.PythonException, Message: "AttributeError: internal error", Exception: &errdefs.Exception{Type: "AttributeError"}}
+		return &errdefs.Error{Reason: errdefs.PythonException, Message: "AttributeError: internal error", Exception: &errdefs.Exception{Type: "AttributeError"}, Ran: true}
 	case "expire":
 		return driver.SessionExpired(r.Session)
 	case "pass_on":

@@ -1,11 +1,13 @@
 package mcpserver
 
 import (
+	"context"
 	"encoding/json"
 	"strings"
 
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/snakepit-go/snakepit/host/internal/doors/mcptool"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -58,6 +60,19 @@ func withSessionHint(req driver.Request, err error) error {
 	advice := `this call had no session: if the tool needs one, call it again with "` + sessionArgument + `": "` + askForSession + `"`
 	e.Hint = strings.TrimPrefix(e.Hint+"; "+advice, "; ")
 	return &e
+}
+
+// begunSession returns name if the call that has asked for that session has opened it, and else "". A host tool opens no
+// session, and a refused call may have opened none.
+func (n *node) begunSession(ctx context.Context, t driver.OfferedTool, name driver.SessionID, end *mcptool.End) driver.SessionID {
+	if name == "" || t.Pool == "" {
+		return ""
+	}
+	hasRun := end.Reason == "" || end.Ran
+	if !hasRun && n.Host.PoolOfSession(ctx, string(name)) == "" {
+		return ""
+	}
+	return name
 }
 
 // withSessionName tells the caller the name of the session that its call has begun, also after an error. Some clients give

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/snakepit-go/snakepit/host/internal/doors/mcpserver"
 	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
@@ -47,8 +48,8 @@ func TestFailedCallNamesItsNewSessionAndEveryHostKnowsThatName(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		first, second := newHost(), newHost()
-		first.offer(offered("ml", "fail"))
-		name := newEndpoint(t, first).connect(caller("agent"), stateless).newSession("fail")
+		first.offer(offered("ml", "reads_session"))
+		name := newEndpoint(t, first).connect(caller("agent"), stateless).newSession("reads_session")
 		got := newEndpoint(t, second).connect(caller("agent"), stateless).call("echo", inSession(name))
 		if got.IsError || name == "" || second.lastRequest().Session != driver.SessionID("agent/"+name) {
 			t.Errorf("%q gives %s", name, asJSON(t, got))
@@ -63,7 +64,7 @@ func TestCallThatMayLackASessionIsToldHowToGetOne(t *testing.T) {
 		h := newHost()
 		h.offer(offered("ml", "fail"), offered("ml", "reads_session"), offered("ml", "pass_on"))
 		c := newEndpoint(t, h).connect(caller("agent"), stateless)
-		name := c.newSession("fail")
+		name := c.newSession("reads_session")
 		for tool, mayLack := range map[string]bool{"fail": true, "reads_session": true, "pass_on": false} {
 			if got := textOf(c.call(tool, "{}")); strings.Contains(got, advice) != mayLack {
 				t.Errorf("%s without a session: %s", tool, got)
@@ -88,4 +89,27 @@ func TestOnlyNewOpensANamedSession(t *testing.T) {
 			w.t.Error("a later call would open an empty session")
 		}
 	})
+}
+
+func TestResultNamesOnlyASessionThatIsOpen(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		tool   driver.OfferedTool
+		isOpen bool
+	}{{offered("ml", "fail"), true}, {offered("ml", "fail"), false}, {offered("", "echo"), false}} {
+		synctest.Test(t, func(t *testing.T) {
+			pools := map[string]string{}
+			h := pickyHost{fakeHost: newHost(), pools: pools, refuse: func(r driver.Request, _ string) error {
+				if c.isOpen {
+					pools[string(r.Session)] = r.Pool
+				}
+				return nil
+			}}
+			h.offer(c.tool)
+			got := asJSON(t, overStdio(t, mcpserver.Config{Host: h}, stateless).call(c.tool.Name, inSession("new")))
+			if strings.Contains(got, string(h.lastRequest().Session)) != c.isOpen {
+				t.Errorf("%s, whose session is open: %t, gives %s", c.tool.Name, c.isOpen, got)
+			}
+		})
+	}
 }

@@ -224,7 +224,7 @@ func (t task) result(ctx context.Context, end *mcptool.End) *mcp.CallToolResult 
 	if end.Reason == "" && t.node.stdio == nil {
 		jobs.Door(t.node.Host.Run).MarkDelivered(ctx, t.id.callID())
 	}
-	return withSessionName(t.node.toolResult(t.tool, end), t.id.NewSession)
+	return withSessionName(t.node.toolResult(t.tool, end), t.node.begunSession(ctx, t.tool, t.id.NewSession, end))
 }
 
 // await blocks until the task has ended, and asks the client the task's questions meanwhile.

@@ -69,12 +69,13 @@ type End struct {
 	Payload []byte         `json:"payload"`
 	Reason  errdefs.Reason `json:"reason"` // empty: the call has succeeded
 	Failure string         `json:"failure"`
+	Ran     bool           `json:"ran,omitempty"` // the failure is the outcome of a tool that has run
 }
 
 // Failed returns the end of a call with an error.
 func Failed(err error) *End {
 	e := errdefs.Of(err)
-	return &End{Reason: e.Reason, Failure: e.Error()}
+	return &End{Reason: e.Reason, Failure: e.Error(), Ran: e.Ran}
 }
 
 // Job is one call.

@@ -217,7 +217,7 @@ func (t *Jobs) finish(j *Job, end *End) {
 	if j.Task {
 		t.retire(j)
 		failure := strings.Clone(end.Failure[:min(len(end.Failure), maxFailure)])
-		kept := &End{Reason: end.Reason, Failure: failure}
+		kept := &End{Reason: end.Reason, Failure: failure, Ran: end.Ran}
 		if j.KeepsResult {
 			kept.Payload = end.Payload
 		}
