@@ -58,19 +58,34 @@ func (s *store) expire(ctx context.Context) error {
 }
 
 func (s *store) withoutKeptRuns(ctx context.Context, jobs []job, now int64) ([]job, error) {
+	jobs = slices.DeleteFunc(jobs, func(j job) bool { return j.parent != 0 && j.at >= now-s.cfg.RecordTTL.Microseconds() })
+	parents, err := s.parentsOf(ctx, jobs)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range parents {
+		if !p.isUnfinished() {
+			continue
+		}
+		older, err := s.runsBeforeLast(ctx, p.id, 1)
+		if err != nil {
+			return nil, err
+		}
+		jobs = slices.DeleteFunc(jobs, func(j job) bool { return j.parent == p.seq && (len(older) == 0 || j.id > older[0].id) })
+	}
+	return jobs, nil
+}
+
+func (s *store) parentsOf(ctx context.Context, jobs []job) (parents []job, err error) {
 	var seqs []int64
 	for _, j := range jobs {
 		if j.parent != 0 {
 			seqs = append(seqs, j.parent)
 		}
 	}
-	var parents []job
 	slices.Sort(seqs)
-	err := s.db.reads().eachLaterIn(ctx, appendingTo(&parents), "SELECT "+jobColumns+" FROM snakepit.job WHERE seq IN (%s)", listOf(slices.Compact(seqs)))
-	return slices.DeleteFunc(jobs, func(j job) bool {
-		isAmongLast := slices.ContainsFunc(parents, func(p job) bool { return p.seq == j.parent && p.isUnfinished() && p.Runs-j.Number <= keptRuns })
-		return j.parent != 0 && (isAmongLast || j.at >= now-s.cfg.RecordTTL.Microseconds())
-	}), err
+	err = s.db.reads().eachLaterIn(ctx, appendingTo(&parents), "SELECT "+jobColumns+" FROM snakepit.job WHERE seq IN (%s)", listOf(slices.Compact(seqs)))
+	return parents, err
 }
 
 // removeEnded deletes those of some jobs that have ended, may go, and aren't needed. It counts them.

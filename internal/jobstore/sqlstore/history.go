@@ -50,7 +50,7 @@ func (c *change) withFailedAttempt(j job, a jobwire.Attempt) job {
 // history. Runs may take an owner to twice its quota; beyond that, one is only counted.
 func (c *change) keepRun(j job, o jobstore.Outcome) job {
 	run := j
-	run.seq, run.parent, run.RunOf, run.Number, run.Runs = c.lastSeq+1, j.seq, j.id, j.Runs, 0
+	run.seq, run.parent, run.RunOf, run.Runs = c.lastSeq+1, j.seq, j.id, 0
 	run.id = idOfRun(j.id, c.now)
 	run.Nonce, run.Sender, run.Plan.Every, run.Plan.Cron, run.Plan.Picked, run.Plan.Zone = rand.Text(), "", 0, "", "", ""
 	run.state, run.at, run.OutcomeSize = jobwire.Done, c.now, int64(len(o.Result))
@@ -86,15 +86,20 @@ func withSuffix(id string) string {
 // trimRuns deletes the runs of a repeating job beyond its last ones. Those of the jobs that it has replaced count too.
 // A failed run stays until it expires, like any failed job.
 func (s *store) trimRuns(ctx context.Context, j job) error {
-	condition, args := prefixCondition(stemOfRuns(j.id))
-	length := utf8.RuneCountInString(idOfRun(j.id, j.at)) // Another job's id may begin with the stem.
-	old, err := s.db.reads().jobs(ctx, condition+` AND parent + 0 > 0 AND length(id) = ? ORDER BY id COLLATE "C" DESC LIMIT ? OFFSET ?`, append(args, length, maxSteps, keptRuns)...)
+	old, err := s.runsBeforeLast(ctx, j.id, maxSteps)
 	if err != nil {
 		return err
 	}
 	stays := func(run job) bool { return run.RunOf != j.id || run.state == jobwire.Failed || run.isUnfinished() }
 	_, err = s.removeEnded(ctx, slices.DeleteFunc(old, stays), func(run job) bool { return !stays(run) })
 	return err
+}
+
+// runsBeforeLast returns up to limit runs of the repeating job with an id, the newest first. It skips the last keptRuns.
+func (s *store) runsBeforeLast(ctx context.Context, id string, limit int) ([]job, error) {
+	condition, args := prefixCondition(stemOfRuns(id))
+	length := utf8.RuneCountInString(idOfRun(id, s.clock.now())) // Another job's id may begin with the stem.
+	return s.db.reads().jobs(ctx, condition+` AND parent + 0 > 0 AND length(id) = ? ORDER BY id COLLATE "C" DESC LIMIT ? OFFSET ?`, append(args, length, limit, keptRuns)...)
 }
 
 // Read implements jobstore.Jobs.

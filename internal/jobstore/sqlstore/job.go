@@ -79,7 +79,6 @@ type detail struct {
 	Success jobwire.Attempt `json:"success,omitzero"`  // the attempt that has given its result; the table attempt has the others
 	Runs    int64           `json:"runs,omitempty"`    // how many runs a repeating job has kept
 	RunOf   string          `json:"run_of,omitempty"`  // the id of its parent
-	Number  int64           `json:"number,omitempty"`  // of a run: how many runs its parent had kept before
 
 	HistorySize int64 `json:"history_size,omitempty"` // at least that of its rows in the table attempt
 	CallSize    int64 `json:"call_size"`

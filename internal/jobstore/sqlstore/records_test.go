@@ -143,6 +143,31 @@ func failedRunsOutlastLaterRuns(r *rig) {
 	r.awaitRuns(jobwire.Failed, failures)
 }
 
+func lastRunsOutlastTheirTime(r *rig) {
+	const kept, runs = 100, 103
+	for n := range runs {
+		r.runAnew("poll", int64(n)).fail()
+		r.await("poll", jobwire.Queued)
+	}
+	db, prefix := r.database()
+	var schedule int64
+	if err := db.QueryRowContext(r.t.Context(), fmt.Sprint("SELECT seq FROM ", prefix, "job WHERE id = 'poll'")).Scan(&schedule); err != nil {
+		r.t.Fatal(err)
+	}
+	for _, id := range r.listed(jobstore.Filter{State: jobwire.Failed}) { // as an earlier version has stored the runs of one schedule
+		r.dropChecksums(id)
+		r.overwrite("job", "parent", id, schedule)
+	}
+	r.reopen(func(cfg *jobstore.Config) { cfg.TTL, cfg.RecordTTL = time.Microsecond, time.Microsecond })
+	r.awaitRuns(jobwire.Failed, kept)
+	r.submit("later", jobwire.Submission{After: hour})
+	if _, err := r.Cancel(r.t.Context(), "later"); err != nil {
+		r.t.Fatal(err)
+	}
+	r.until("a later upkeep has run", func() bool { return len(r.listed(jobstore.Filter{Prefix: "later"})) == 0 })
+	r.awaitRuns(jobwire.Failed, kept)
+}
+
 func failedJobOutlastsItsID(r *rig) {
 	r.reopen(func(cfg *jobstore.Config) { cfg.TTL = time.Millisecond })
 	r.submit("a", jobwire.Submission{})

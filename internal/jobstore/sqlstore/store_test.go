@@ -58,6 +58,7 @@ func rules() map[string]func(*rig) {
 		"a failed run is retried by itself":       failedRunIsRetriedBesideItsSchedule,
 		"retried runs don't overlap":              retriedRunsDoNotOverlap,
 		"failed runs outlast later runs":          failedRunsOutlastLaterRuns,
+		"the last runs outlast their time":        lastRunsOutlastTheirTime,
 		"a failed job outlasts its id":            failedJobOutlastsItsID,
 		"old records give way to new jobs":        oldRecordsGiveWayToNewJobs,
 		"filters find and change jobs":            filtersFindAndChangeJobs,
