@@ -76,7 +76,7 @@ func changed(state map[string]StateValue, changes []StateChange, version uint64)
 		}
 		next[c.Key] = StateValue{Bytes: append([]byte{}, c.Value...), Version: version}
 	}
-	return next, fits(next)
+	return next, fits(StateForTools(next))
 }
 
 func (c StateChange) validate() error {

@@ -3,7 +3,7 @@ package driver
 import "maps"
 
 // UnsavedKey is in the state of a session that has lost what its hooks keep, until someone accepts that loss. Only the
-// host writes the key, and tools don't see it.
+// host writes the key, tools don't see it, and the limits of a state don't count it.
 const UnsavedKey = reserved + "unsaved"
 
 // UnsavedMark returns the change that sets UnsavedKey.

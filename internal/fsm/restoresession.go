@@ -14,7 +14,7 @@ import (
 // second node serves it. Its new epoch fences the calls that have read the former state, and
 // without a home it begins anew on a worker.
 func (s *state) restoreSession(c *snakepitv1.RestoreSession, epoch uint64) Outcome {
-	values, err := restoredValues(c.GetSession().GetState(), epoch)
+	values, err := s.restoredValues(c.GetSession().GetState(), epoch)
 	if err != nil {
 		return refused(err)
 	}
@@ -48,10 +48,10 @@ func (s *state) restoreSession(c *snakepitv1.RestoreSession, epoch uint64) Outco
 }
 
 // restoredValues holds a backup's state to the limits, and gives all its keys a new version.
-func restoredValues(entries []*snakepitv1.StateEntry, version uint64) (map[string]Value, *errdefs.Error) {
+func (s *state) restoredValues(entries []*snakepitv1.StateEntry, version uint64) (map[string]Value, *errdefs.Error) {
 	changes := make([]*snakepitv1.StateChange, 0, len(entries))
 	for _, e := range entries {
 		changes = append(changes, &snakepitv1.StateChange{Key: e.GetKey(), Value: append([]byte{}, e.GetValue()...)})
 	}
-	return changed(nil, changes, version)
+	return s.changed(nil, changes, version)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/names"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -28,7 +29,7 @@ func (s *state) setState(c *snakepitv1.SetState, at position) Outcome {
 	if known.Epoch != c.GetEpoch() {
 		return refused(errdefs.Of(driver.EpochFenced(known.ID, known.Epoch, c.GetEpoch())))
 	}
-	values, err := changed(known.Values, c.GetChanges(), at.epoch)
+	values, err := s.changed(known.Values, c.GetChanges(), at.epoch)
 	if err != nil {
 		return refused(err)
 	}
@@ -38,21 +39,16 @@ func (s *state) setState(c *snakepitv1.SetState, at position) Outcome {
 	return Outcome{Version: at.epoch}
 }
 
-// WithUnsavedMark returns a session's row with driver.UnsavedKey, for a backup. It returns row itself if the session's
-// state has no room for that key.
+// WithUnsavedMark returns a session's row with driver.UnsavedKey, for a backup.
 func WithUnsavedMark(row *Session) *Session {
-	mark := driver.UnsavedMark()
-	values, err := changed(row.Values, []*snakepitv1.StateChange{{Key: mark.Key, Value: mark.Value}}, row.Epoch)
-	if err != nil {
-		return row
-	}
-	marked := *row
-	marked.Values = values
+	mark, marked := driver.UnsavedMark(), *row
+	marked.Values = map[string]Value{mark.Key: {Bytes: mark.Value, Version: row.Epoch}}
+	maps.Copy(marked.Values, row.Values)
 	return &marked
 }
 
 // changed is a session's state after changes. All of them are made, or none.
-func changed(values map[string]Value, changes []*snakepitv1.StateChange, version uint64) (map[string]Value, *errdefs.Error) {
+func (s *state) changed(values map[string]Value, changes []*snakepitv1.StateChange, version uint64) (map[string]Value, *errdefs.Error) {
 	next := maps.Clone(values)
 	if next == nil {
 		next = map[string]Value{}
@@ -75,7 +71,10 @@ func changed(values map[string]Value, changes []*snakepitv1.StateChange, version
 		}
 		next[c.GetKey()] = Value{Bytes: c.GetValue(), Version: version}
 	}
-	return next, checkSize(next)
+	if s.level() < replicated.FormRules { // A node of an earlier version counts the mark, and all nodes must decide alike.
+		return next, checkSize(next)
+	}
+	return next, checkSize(driver.StateForTools(next))
 }
 
 func checkSize(values map[string]Value) *errdefs.Error {
