@@ -290,7 +290,7 @@ func (d *departure) refusal(cause error) error {
 	switch {
 	case d.rules.save == saveRequired, d.rules.save == saveLastRequired:
 		return cause
-	case d.rules.save != saveUnlessWaived, d.lifecycle.waivesSaves():
+	case d.rules.save != saveUnlessWaived, d.lifecycle.waivesSaves:
 		return nil
 	}
 	if why == errdefs.WorkerCrashed || (d.rules.homeEnds && !d.home.Pool().Alive(d.home)) {

@@ -77,7 +77,7 @@ func (l *Lifecycle) storeHookData(ctx context.Context, s *Entry) (checkpoint.Rec
 // results. It fails with conflict if a hook fails. It leaves out the sessions and workers that stay busy, and begins no
 // hook after the time limit.
 func (l *Lifecycle) CheckSaves(ctx context.Context, pools []string, limit time.Duration) error {
-	if l.waivesSaves() {
+	if l.waivesSaves {
 		return nil
 	}
 	end := time.Now().Add(limit)

@@ -36,6 +36,8 @@ type Table struct {
 	owners   *Owners // nil: there's only this node, which owns all sessions
 	resumed  ResumedCalls
 
+	waivesSaves bool // the knobs let sessions go on without their save hooks' results
+
 	isServing  func() bool                                  // false once the host stops
 	hasDueJob  func(context.Context, driver.SessionID) bool // may be nil
 	mayHaveJob func(context.Context, driver.SessionID) bool // may be nil
@@ -102,7 +104,7 @@ func newTable(e Engine, cfg Config) *Table {
 	t := &Table{
 		engine: e, registry: cfg.Registry, owners: cfg.Owners, log: cfg.Log,
 		saved: newSavedStore(cfg.MaxSaved, cfg.MaxSessions), max: int64(cfg.MaxSessions), hasDueJob: cfg.HasDueJob,
-		mayHaveJob: cfg.MayHaveJob, sharePerToken: cmp.Or(cfg.SharePerToken, 1),
+		mayHaveJob: cfg.MayHaveJob, sharePerToken: cmp.Or(cfg.SharePerToken, 1), waivesSaves: cfg.MoveWithoutSave || cfg.MaxSaved <= 0,
 		isServing: func() bool { return true }, overdue: overdueSessions{entries: newInbox[*Entry](), poolless: newInbox[driver.SessionID]()},
 	}
 	t.byOwner.Scan = t.countSessions

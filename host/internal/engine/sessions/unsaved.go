@@ -48,8 +48,13 @@ func (t *Table) isUnsaved(ctx context.Context, id driver.SessionID) (bool, error
 }
 
 // refuseUnsaved fails if m would restore an unsaved session. A session that only wakes for its close hook may do so.
+// If the knobs waive saves, refuseUnsaved accepts the loss instead, whichever host or backup has set the mark.
 func (t *Turn) refuseUnsaved(ctx context.Context, m *pool.Member) error {
 	if t.holding == borrowed || !m.HasHook(driver.HookRestore) {
+		return nil
+	}
+	if t.table.waivesSaves {
+		_, _ = t.table.clearUnsaved(ctx, t.entry.State().Record) // A mark that stays stops no call on this host.
 		return nil
 	}
 	if is, _ := t.table.isUnsaved(ctx, t.entry.id); !is { // The write of the new home meets the same error.
@@ -60,9 +65,6 @@ func (t *Turn) refuseUnsaved(ctx context.Context, m *pool.Member) error {
 	e.Hint = "close the session, or let it go on without that data: snakepit sessions accept-loss ID"
 	return e
 }
-
-// waivesSaves reports whether the knobs let sessions go on without their save hooks' results.
-func (l *Lifecycle) waivesSaves() bool { return l.cfg.MoveWithoutSave || l.cfg.MaxSaved <= 0 }
 
 // withHookData lists the sessions of which m holds data that only the save hook can pass on.
 func (l *Lifecycle) withHookData(m *pool.Member) (all []*Entry) {
@@ -79,7 +81,7 @@ func (l *Lifecycle) withHookData(m *pool.Member) (all []*Entry) {
 
 // markUnsaved records that sessions go on without their save hooks' results, unless the knobs allow that.
 func (l *Lifecycle) markUnsaved(ctx context.Context, all ...*Entry) {
-	if l.waivesSaves() {
+	if l.waivesSaves {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markWait)
