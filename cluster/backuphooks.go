@@ -59,19 +59,38 @@ func (b *memoryBackup) rowsWithWorkers() (rows []checkpoint.Row) {
 	return rows
 }
 
-// saveAll sends the outcome for each row whose hook has given something, or has failed.
+// saveAll sends the outcome for each row whose hook has given something, or has failed. A busy session gets a second
+// try after all others. That outcome is always sent, since the session has changed meanwhile.
 func saveAll(ctx context.Context, rows []checkpoint.Row, save checkpoint.SaveHookFunc, saves chan<- hookSave) {
-	var hooks errgroup.Group
-	hooks.SetLimit(savesAtOnce)
+	var mu sync.Mutex // guards busy
+	var busy []checkpoint.Row
+	forEachRow(ctx, rows, func(row checkpoint.Row) {
+		switch record, err := save(ctx, row); {
+		case errdefs.ReasonOf(err) == errdefs.WorkerBusy:
+			mu.Lock()
+			defer mu.Unlock()
+			busy = append(busy, row)
+		case err != nil || record.Exists():
+			saves <- hookSave{row.Session, record, err}
+		}
+	})
+	forEachRow(ctx, busy, func(row checkpoint.Row) {
+		record, err := save(ctx, row)
+		saves <- hookSave{row.Session, record, err}
+	})
+}
+
+// forEachRow calls do for savesAtOnce rows at a time, and begins no further call once ctx has ended.
+func forEachRow(ctx context.Context, rows []checkpoint.Row, do func(checkpoint.Row)) {
+	var calls errgroup.Group
+	calls.SetLimit(savesAtOnce)
 	for i := 0; i < len(rows) && ctx.Err() == nil; i++ {
-		hooks.Go(func() error {
-			if record, err := save(ctx, rows[i]); err != nil || record.Exists() {
-				saves <- hookSave{rows[i].Session, record, err}
-			}
+		calls.Go(func() error {
+			do(rows[i])
 			return nil
 		})
 	}
-	_ = hooks.Wait() // None fails.
+	_ = calls.Wait() // None fails.
 }
 
 // addSave gives the backup a session as it is now, with the checkpoint of its save. It pins that checkpoint at once,
@@ -86,7 +105,7 @@ func (b *memoryBackup) addSave(ctx context.Context, s hookSave) error {
 		return nil //nolint:nilerr // the session was closed, which is no failure of the backup
 	}
 	row := *now
-	if s.err == nil {
+	if s.err == nil && s.record.Exists() {
 		row.Memory = &s.record
 		s.err = b.export.Pin(ctx, memoryRegistry{b.node}.rowOf(&row))
 	}

@@ -1,12 +1,19 @@
 package host_test
 
 import (
+	"context"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/driver/drivertest"
 	"github.com/snakepit-go/snakepit/internal/registry"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // openUnsaved adds a session as a backup or an earlier host leaves it after a failed save hook.
@@ -38,4 +45,25 @@ func TestKnobsThatWaiveSavesAcceptAnEarlierLoss(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSaveForABackupNamesTheLongCallThatIsInItsWay(t *testing.T) {
+	inBubble(t, alone(func(c *host.Config, l *drivertest.Launcher) {
+		new(remembering).adapter(c, l)
+		l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "wait"}, Run: takes(time.Hour)})
+	}), func(r *rig) {
+		r.must(driver.Request{Tool: "say", Session: "busy"})
+		r.must(driver.Request{Tool: "say", Session: "neighbour"})
+		ctx, cancel := context.WithTimeout(r.Context(), time.Hour)
+		call := r.start(ctx, driver.Request{Tool: "wait", Session: "busy"})
+		synctest.Wait()
+		for id, want := range map[driver.SessionID]string{"busy": "a long call of the session", "neighbour": "a long call in the session's worker"} {
+			_, err := r.SaveForBackup(r.Context(), checkpoint.Row{Session: id, Pool: "ml"})
+			if e := r.wantReason(err, errdefs.WorkerBusy); !strings.Contains(e.Message, want) {
+				r.Errorf("the save of %s says %q", id, e.Message)
+			}
+		}
+		cancel()
+		r.wantReason(<-call, errdefs.Cancelled)
+	})
 }

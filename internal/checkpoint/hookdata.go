@@ -8,7 +8,8 @@ import (
 
 // SaveHookFunc has a session's owner store what the adapter's save hook gives, and returns the record of that
 // checkpoint. The session's next call replaces it. The record is zero if no hook has anything to add to the session's
-// last checkpoint. It blocks for up to call_timeout, and is safe for concurrent use.
+// last checkpoint. It blocks for up to call_timeout, and is safe for concurrent use. After the error worker_busy, a
+// later try may succeed.
 type SaveHookFunc func(ctx context.Context, of Row) (Record, error)
 
 // SessionPeers are the connections to the other nodes' engines.

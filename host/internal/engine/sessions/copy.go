@@ -179,7 +179,7 @@ func (l *Lifecycle) CopyWithMemory(ctx context.Context, from, to driver.SessionI
 // copyInTurn copies the session s with its memory and its hooks' data, and returns the copy's record. The caller holds the turn of s
 // exclusively.
 func (l *Lifecycle) copyInTurn(ctx context.Context, s *Entry, to driver.SessionID) (driver.Session, error) {
-	if _, err := l.storeHookData(ctx, s); err != nil {
+	if _, _, err := l.storeHookData(ctx, s); err != nil {
 		return driver.Session{}, errdefs.Wrap(errdefs.ReasonOf(err), err, "nothing was copied")
 	}
 	at, err := s.Await(ctx)

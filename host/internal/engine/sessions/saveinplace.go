@@ -21,9 +21,12 @@ import (
 // SaveForBackup stores what the save hook of a session of this node gives, and returns the record of that checkpoint.
 // The session's next call replaces the checkpoint by one without those bytes. The record is zero if the session's last
 // checkpoint has all that there is. SaveForBackup blocks until the deadline of ctx, or without one for call_timeout.
+//
+// Errors: worker_busy if calls have kept the hook from running, or a later try may succeed for another reason; those
+// of the hook and of a checkpoint.
 func (l *Lifecycle) SaveForBackup(ctx context.Context, id driver.SessionID) (checkpoint.Record, error) {
 	s := l.Find(id)
-	if s == nil || (!s.mayGiveSaved() && len(s.Saved()) == 0) {
+	if s == nil || !l.mayHaveHookData(s) {
 		return checkpoint.Record{}, nil
 	}
 	if err := l.life.Enter(lifetime.WhileServing); err != nil {
@@ -32,11 +35,31 @@ func (l *Lifecycle) SaveForBackup(ctx context.Context, id driver.SessionID) (che
 	defer l.life.Exit()
 	ctx, cancel := l.WithCallTimeout(ctx)
 	defer cancel()
+	// Give up before the deadline, so that a backup on another node still learns the reason.
+	deadline, _ := ctx.Deadline()
+	ctx, cancelEarly := context.WithDeadline(ctx, deadline.Add(-min(time.Until(deadline)/10, time.Second)))
+	defer cancelEarly()
 	if err := l.takeBetweenCalls(ctx, s); err != nil {
-		return checkpoint.Record{}, err
+		return checkpoint.Record{}, busyIfLate(err, "a long call of the session")
 	}
 	defer s.PassUnused()
-	return l.storeHookData(ctx, s)
+	record, v, err := l.storeHookData(ctx, s)
+	if v == noSlot {
+		err = busyIfLate(err, "a long call in the session's worker")
+	}
+	return record, err
+}
+
+func (l *Lifecycle) mayHaveHookData(s *Entry) bool {
+	return l.cfg.MaxSaved > 0 && (s.mayGiveSaved() || len(s.Saved()) > 0)
+}
+
+// busyIfLate turns the error of a wait that has timed out into worker_busy.
+func busyIfLate(err error, obstacle string) error {
+	if reason := errdefs.ReasonOf(err); reason != errdefs.Deadline && reason != errdefs.QueueTimeout {
+		return err
+	}
+	return errdefs.New(errdefs.WorkerBusy, "%s has kept on_session_save from running within call_timeout; repeat the backup after that call", obstacle)
 }
 
 // takeBetweenCalls takes a session's turn exclusively. It waits in short attempts, so that one long call of a concurrent
@@ -55,22 +78,24 @@ func (l *Lifecycle) takeBetweenCalls(ctx context.Context, s *Entry) error {
 	}
 }
 
-// storeHookData is SaveForBackup for a caller that holds the session's turn exclusively.
-func (l *Lifecycle) storeHookData(ctx context.Context, s *Entry) (checkpoint.Record, error) {
-	if l.cfg.MaxSaved <= 0 || (!s.mayGiveSaved() && len(s.Saved()) == 0) {
-		return checkpoint.Record{}, nil
+// storeHookData is SaveForBackup for a caller that holds the session's turn exclusively. The verdict says how far the
+// save hook has come.
+func (l *Lifecycle) storeHookData(ctx context.Context, s *Entry) (checkpoint.Record, verdict, error) {
+	if !l.mayHaveHookData(s) {
+		return checkpoint.Record{}, nothingSaved, nil
 	}
 	d := departure{lifecycle: l, rules: toStoreInPlace, session: s, home: s.State().home, skipsEndHook: true}
-	if _, err := d.run(ctx); err != nil {
-		return checkpoint.Record{}, errdefs.Wrap(errdefs.ReasonOf(err), err, "on_session_save has given no result")
-	}
+	v, err := d.run(ctx)
 	switch {
+	case err != nil:
+		return checkpoint.Record{}, v, errdefs.Wrap(errdefs.ReasonOf(err), err, "on_session_save has given no result")
 	case len(d.saved) == 0:
-		return checkpoint.Record{}, nil
+		return checkpoint.Record{}, v, nil
 	case !s.UsesMemory():
-		return checkpoint.Record{}, errdefs.New(errdefs.WorkerBusy, "no worker can store what on_session_save has given now; try again")
+		return checkpoint.Record{}, v, errdefs.New(errdefs.WorkerBusy, "no worker can store what on_session_save has given now; try again")
 	}
-	return l.Memory.SealWithSaved(ctx, s.Durable(), d.saved)
+	record, err := l.Memory.SealWithSaved(ctx, s.Durable(), d.saved)
+	return record, v, err
 }
 
 // CheckSaves runs the save hooks of the sessions whose workers an upgrade of some pools would end, and discards the
