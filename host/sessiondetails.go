@@ -26,7 +26,7 @@ func (h *Host) SessionDetails(ctx context.Context, id driver.SessionID) (Session
 	if err != nil {
 		return SessionDetails{}, err
 	}
-	d := SessionDetails{SessionStatus: h.sessionStatus(record)}
+	d := SessionDetails{SessionStatus: h.sessionStatus(ctx, record)}
 	if d.State, err = h.cfg.Registry.State(ctx, id); err != nil {
 		return SessionDetails{}, err
 	}

@@ -23,6 +23,8 @@ type SessionStatus struct {
 	Away      bool      // another node owns it; only that node knows when it expires
 
 	Memory *SessionMemory // nil: the session has never used ctx.session.memory
+
+	HookDataLost bool // it has left a worker without its save hook's result, and nobody has accepted that loss yet
 }
 
 // SessionMemory is the state of a session's memory.
@@ -56,7 +58,7 @@ func (h *Host) SessionPage(ctx context.Context, q replicated.SessionQuery) ([]Se
 	list := make([]SessionStatus, len(records))
 	now := time.Now()
 	for i, r := range records {
-		list[i] = h.sessionStatus(r)
+		list[i] = h.sessionStatus(ctx, r)
 		list[i].TTL = h.sessions.TTLOf(ctx, r)
 		if !list[i].Away && list[i].TTL > 0 {
 			list[i].ExpiresAt = h.sessions.Find(r.ID).ExpiresAt(now)
@@ -75,11 +77,13 @@ func (h *Host) findSessions(ctx context.Context, q replicated.SessionQuery) ([]d
 }
 
 // sessionStatus leaves the time to live as it's recorded, and the expiry out, since those may need the store of jobs.
-func (h *Host) sessionStatus(r driver.Session) SessionStatus {
+func (h *Host) sessionStatus(ctx context.Context, r driver.Session) SessionStatus {
 	s := SessionStatus{Session: r, Node: cmp.Or(r.Owner.Node, h.cfg.Node), Away: h.sessions.OwnsElsewhere(r.Owner)}
 	if h.sessions.IsNobody(r.Owner) {
 		s.Node = ""
 	}
+	// The list's time may be up, but this read doesn't block. A session that has ended meanwhile has no mark.
+	s.HookDataLost, _ = h.sessions.IsUnsaved(context.WithoutCancel(ctx), r.ID)
 	if memory, ok := h.sessions.Memory.Status(r, h.sessions.OwnsElsewhere(r.Owner)); ok {
 		s.Memory = new(SessionMemory(memory))
 		if len(memory.Nodes) == 0 && !memory.CheckpointAt.IsZero() { // The record of a host without other nodes names none.

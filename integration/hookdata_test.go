@@ -85,6 +85,9 @@ func TestFailedSaveInAStopFailsTheSessionUntilItIsClosedOrItsLossIsAccepted(t *t
 	for _, id := range []string{"accepted", "accepted", "closed"} {
 		wantUnsaved(t, c, id)
 	}
+	if list := p.must(t, "sessions", "--data-dir", data); strings.Count(list, "its hooks' data is lost") != 2 {
+		t.Errorf("the list doesn't show two losses:\n%s", list)
+	}
 	for id, want := range map[string]string{"accepted": "had_loss=true", "ann": "had_loss=false"} {
 		if out := p.must(t, "sessions", "accept-loss", id, "--data-dir", data); !strings.Contains(out, want) {
 			t.Errorf("accept-loss says %q, want %s", out, want)

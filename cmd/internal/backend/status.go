@@ -145,6 +145,8 @@ type SessionStatus struct {
 	Away      bool      `json:"away,omitzero" doc:"true: another node owns it"`
 
 	Memory *SessionMemory `json:"memory,omitempty" doc:"its memory, ctx.session.memory in Python; absent if it has never used that"`
+
+	HookDataLost bool `json:"hook_data_lost,omitzero" doc:"true: it has lost what its hooks keep, and nobody has accepted that loss yet"`
 }
 
 // ReadyText is "2/3 (1..4), 1 starting".
@@ -202,7 +204,7 @@ func workerOf(w poolstatus.Worker) WorkerStatus {
 func sessionOf(s host.SessionStatus) SessionStatus {
 	return SessionStatus{
 		ID: string(s.ID), Pool: s.Pool, Node: s.Node, Worker: string(s.Home), Epoch: s.Epoch,
-		OpenedAt: s.OpenedAt, ExpiresAt: s.ExpiresAt, Away: s.Away, Memory: sessionMemoryOf(s.Memory),
+		OpenedAt: s.OpenedAt, ExpiresAt: s.ExpiresAt, Away: s.Away, Memory: sessionMemoryOf(s.Memory), HookDataLost: s.HookDataLost,
 	}
 }
 

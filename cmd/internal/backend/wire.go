@@ -76,7 +76,7 @@ func sessionFromWire(s *snakepitv1.SessionStatus) host.SessionStatus {
 		Session: driver.Session{
 			ID: driver.SessionID(s.GetId()), Pool: s.GetPool(), Home: driver.WorkerID(s.GetWorker()), Epoch: s.GetEpoch(), OpenedAt: date(s.GetOpenedAt()),
 		},
-		Node: s.GetNode(), ExpiresAt: date(s.GetExpiresAt()), Away: s.GetAway(), Memory: sessionMemoryFromWire(s.GetMemory()),
+		Node: s.GetNode(), ExpiresAt: date(s.GetExpiresAt()), Away: s.GetAway(), Memory: sessionMemoryFromWire(s.GetMemory()), HookDataLost: s.GetHookDataLost(),
 	}
 }
 

@@ -10,18 +10,19 @@ import (
 	"github.com/snakepit-go/snakepit/internal/output"
 )
 
-// memoryColumns are the further columns of the list of sessions, when any session has memory.
+// memoryColumns are the further columns of the list of sessions, when any session has memory or trouble.
 func memoryColumns() []string { return []string{"MEMORY", "SIZE", "CHECKPOINT", "COPIES", "TROUBLE"} }
 
 // memoryCells are a session's cells in memoryColumns.
-func memoryCells(m *backend.SessionMemory, now time.Time) []string {
+func memoryCells(s backend.SessionStatus, now time.Time) []string {
+	m := s.Memory
 	if m == nil {
-		return make([]string, len(memoryColumns()))
+		return []string{"", "", "", "", troubleText(s)}
 	}
 	if m.CheckpointAt.IsZero() {
-		return []string{sleepText(m), "", "none yet", "", troubleText(m)}
+		return []string{sleepText(m), "", "none yet", "", troubleText(s)}
 	}
-	return []string{sleepText(m), output.Bytes(m.Size), output.Ago(m.CheckpointAt, now), strconv.Itoa(len(m.Nodes)), troubleText(m)}
+	return []string{sleepText(m), output.Bytes(m.Size), output.Ago(m.CheckpointAt, now), strconv.Itoa(len(m.Nodes)), troubleText(s)}
 }
 
 // memoryRows are the further lines of `sessions show` for a session that has memory.
@@ -37,9 +38,6 @@ func memoryRows(m *backend.SessionMemory, now time.Time) [][]string {
 			[]string{"checkpoint", output.Bytes(m.Size) + ", " + output.Ago(m.CheckpointAt, now)},
 			[]string{"copies", fmt.Sprintf("%d, on %s", len(m.Nodes), strings.Join(m.Nodes, ", "))})
 	}
-	if trouble := troubleText(m); trouble != "" {
-		rows = append(rows, []string{"trouble", trouble})
-	}
 	return rows
 }
 
@@ -50,9 +48,19 @@ func sleepText(m *backend.SessionMemory) string {
 	return "awake"
 }
 
-// troubleText says what a session's checkpoint lacks; empty: nothing.
-func troubleText(m *backend.SessionMemory) string {
+// troubleText says what a session has lost, or its checkpoint lacks; empty: nothing.
+func troubleText(s backend.SessionStatus) string {
 	var all []string
+	if s.HookDataLost {
+		all = append(all, "its hooks' data is lost (see sessions accept-loss)")
+	}
+	if s.Memory != nil {
+		all = append(all, memoryTroubles(s.Memory)...)
+	}
+	return strings.Join(all, "; ")
+}
+
+func memoryTroubles(m *backend.SessionMemory) (all []string) {
 	if m.Unloadable {
 		all = append(all, "the checkpoint can't be loaded")
 	}
@@ -74,5 +82,5 @@ func troubleText(m *backend.SessionMemory) string {
 	if m.UnpicklableKeys > 0 {
 		all = append(all, output.Count(m.UnpicklableKeys, "key", "s")+" can't be pickled")
 	}
-	return strings.Join(all, "; ")
+	return all
 }

@@ -27,7 +27,7 @@ sessions of other nodes. snakepit sessions show asks that node.
 If any session uses ctx.session.memory, the list has further columns. MEMORY says whether the memory is
 awake in a worker or asleep on disk. SIZE and CHECKPOINT are the size and the age of its last checkpoint,
 and COPIES counts the nodes that have it. TROUBLE counts lost calls, and keys that can't be pickled.
-It also shows a checkpoint that can't be loaded.`,
+It also shows a checkpoint that can't be loaded, and a session that has lost what its hooks keep.`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, func(ctx context.Context, _ []string) error {
@@ -95,14 +95,14 @@ func (p *program) byNodeName(ctx context.Context, e backend.Host, list []backend
 
 func printSessions(w io.Writer, list []backend.SessionStatus, now time.Time) error {
 	rows := [][]string{{"ID", "POOL", "NODE", "WORKER", "EPOCH", "OPENED", "EXPIRES"}}
-	showsMemory := slices.ContainsFunc(list, func(s backend.SessionStatus) bool { return s.Memory != nil })
+	showsMemory := slices.ContainsFunc(list, func(s backend.SessionStatus) bool { return s.Memory != nil || s.HookDataLost })
 	if showsMemory {
 		rows[0] = append(rows[0], memoryColumns()...)
 	}
 	for _, s := range list {
 		row := []string{s.ID, s.Pool, s.Node, s.Worker, strconv.FormatUint(s.Epoch, 10), output.Ago(s.OpenedAt, now), expiresText(s, now)}
 		if showsMemory {
-			row = append(row, memoryCells(s.Memory, now)...)
+			row = append(row, memoryCells(s, now)...)
 		}
 		rows = append(rows, row)
 	}

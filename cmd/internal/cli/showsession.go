@@ -90,6 +90,9 @@ func printSession(w io.Writer, s backend.SessionDetails, now time.Time) error {
 		{"state", output.Count(len(s.State), "key", "s") + ", " + output.Count(s.StateBytes, "byte", "s")},
 	}
 	rows = append(rows, memoryRows(s.Memory, now)...)
+	if trouble := troubleText(s.SessionStatus); trouble != "" {
+		rows = append(rows, []string{"trouble", trouble})
+	}
 	if err := output.Table(w, rows); err != nil {
 		return err
 	}

@@ -2810,7 +2810,9 @@ type SessionStatus struct {
 	// It's another node's, which alone knows when it expires.
 	Away bool `protobuf:"varint,8,opt,name=away,proto3" json:"away,omitempty"`
 	// Its memory; unset when it has never used that.
-	Memory        *SessionMemoryStatus `protobuf:"bytes,9,opt,name=memory,proto3,oneof" json:"memory,omitempty"`
+	Memory *SessionMemoryStatus `protobuf:"bytes,9,opt,name=memory,proto3,oneof" json:"memory,omitempty"`
+	// It has lost what its hooks keep, and nobody has accepted that loss yet.
+	HookDataLost  bool `protobuf:"varint,10,opt,name=hook_data_lost,json=hookDataLost,proto3" json:"hook_data_lost,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2906,6 +2908,13 @@ func (x *SessionStatus) GetMemory() *SessionMemoryStatus {
 		return x.Memory
 	}
 	return nil
+}
+
+func (x *SessionStatus) GetHookDataLost() bool {
+	if x != nil {
+		return x.HookDataLost
+	}
+	return false
 }
 
 // SessionMemoryStatus is how a session's memory is.
@@ -4910,7 +4919,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x05total\x18\x02 \x01(\rH\x00R\x05total\x88\x01\x01\x12\x1b\n" +
 	"\x06offset\x18\x03 \x01(\rH\x01R\x06offset\x88\x01\x01B\b\n" +
 	"\x06_totalB\t\n" +
-	"\a_offset\"\xc7\x02\n" +
+	"\a_offset\"\xed\x02\n" +
 	"\rSessionStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
@@ -4921,7 +4930,9 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"expires_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x127\n" +
 	"\topened_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\bopenedAt\x12\x12\n" +
 	"\x04away\x18\b \x01(\bR\x04away\x12=\n" +
-	"\x06memory\x18\t \x01(\v2 .snakepit.v1.SessionMemoryStatusH\x00R\x06memory\x88\x01\x01B\t\n" +
+	"\x06memory\x18\t \x01(\v2 .snakepit.v1.SessionMemoryStatusH\x00R\x06memory\x88\x01\x01\x12$\n" +
+	"\x0ehook_data_lost\x18\n" +
+	" \x01(\bR\fhookDataLostB\t\n" +
 	"\a_memory\"\xda\x02\n" +
 	"\x13SessionMemoryStatus\x12\x12\n" +
 	"\x04size\x18\x01 \x01(\x04R\x04size\x12?\n" +

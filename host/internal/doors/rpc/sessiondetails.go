@@ -39,7 +39,7 @@ func sessionDetailsOf(d host.SessionDetails) *snakepitv1.GetSessionResponse {
 func sessionStatusOf(s host.SessionStatus) *snakepitv1.SessionStatus {
 	return &snakepitv1.SessionStatus{
 		Id: string(s.ID), Pool: s.Pool, Node: s.Node, Worker: string(s.Home), Epoch: s.Epoch,
-		ExpiresAt: stamp(s.ExpiresAt), OpenedAt: stamp(s.OpenedAt), Away: s.Away, Memory: sessionMemoryOf(s.Memory),
+		ExpiresAt: stamp(s.ExpiresAt), OpenedAt: stamp(s.OpenedAt), Away: s.Away, Memory: sessionMemoryOf(s.Memory), HookDataLost: s.HookDataLost,
 	}
 }
 

@@ -34,14 +34,15 @@ func (l *Lifecycle) AcceptLoss(ctx context.Context, id driver.SessionID) (wasUns
 }
 
 func (t *Table) clearUnsaved(ctx context.Context, record driver.Session) (wasUnsaved bool, _ error) {
-	if is, err := t.isUnsaved(ctx, record.ID); !is {
+	if is, err := t.IsUnsaved(ctx, record.ID); !is {
 		return false, err
 	}
 	_, err := t.registry.SetState(ctx, record.ID, record.Epoch, driver.StateChange{Key: driver.UnsavedKey, Delete: true})
 	return true, err
 }
 
-func (t *Table) isUnsaved(ctx context.Context, id driver.SessionID) (bool, error) {
+// IsUnsaved reports whether a session of any node has the mark. Errors: those of a read of the registry.
+func (t *Table) IsUnsaved(ctx context.Context, id driver.SessionID) (bool, error) {
 	state, err := t.registry.State(ctx, id)
 	_, is := state[driver.UnsavedKey]
 	return is, err
@@ -57,7 +58,7 @@ func (t *Turn) refuseUnsaved(ctx context.Context, m *pool.Member) error {
 		_, _ = t.table.clearUnsaved(ctx, t.entry.State().Record) // A mark that stays stops no call on this host.
 		return nil
 	}
-	if is, _ := t.table.isUnsaved(ctx, t.entry.id); !is { // The write of the new home meets the same error.
+	if is, _ := t.table.IsUnsaved(ctx, t.entry.id); !is { // The write of the new home meets the same error.
 		return nil
 	}
 	const text = "session %q has lost what its hooks keep, because on_session_save failed or couldn't run; the tool hasn't run"

@@ -504,7 +504,7 @@ class ListSessionsResponse(_message.Message):
     def __init__(self, sessions: _Optional[_Iterable[_Union[SessionStatus, _Mapping]]] = ..., total: _Optional[int] = ..., offset: _Optional[int] = ...) -> None: ...
 
 class SessionStatus(_message.Message):
-    __slots__ = ("id", "pool", "node", "worker", "epoch", "expires_at", "opened_at", "away", "memory")
+    __slots__ = ("id", "pool", "node", "worker", "epoch", "expires_at", "opened_at", "away", "memory", "hook_data_lost")
     ID_FIELD_NUMBER: _ClassVar[int]
     POOL_FIELD_NUMBER: _ClassVar[int]
     NODE_FIELD_NUMBER: _ClassVar[int]
@@ -514,6 +514,7 @@ class SessionStatus(_message.Message):
     OPENED_AT_FIELD_NUMBER: _ClassVar[int]
     AWAY_FIELD_NUMBER: _ClassVar[int]
     MEMORY_FIELD_NUMBER: _ClassVar[int]
+    HOOK_DATA_LOST_FIELD_NUMBER: _ClassVar[int]
     id: str
     pool: str
     node: str
@@ -523,7 +524,8 @@ class SessionStatus(_message.Message):
     opened_at: _timestamp_pb2.Timestamp
     away: bool
     memory: SessionMemoryStatus
-    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., node: _Optional[str] = ..., worker: _Optional[str] = ..., epoch: _Optional[int] = ..., expires_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., opened_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., away: bool = ..., memory: _Optional[_Union[SessionMemoryStatus, _Mapping]] = ...) -> None: ...
+    hook_data_lost: bool
+    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., node: _Optional[str] = ..., worker: _Optional[str] = ..., epoch: _Optional[int] = ..., expires_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., opened_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., away: bool = ..., memory: _Optional[_Union[SessionMemoryStatus, _Mapping]] = ..., hook_data_lost: bool = ...) -> None: ...
 
 class SessionMemoryStatus(_message.Message):
     __slots__ = ("size", "checkpoint_at", "nodes", "asleep", "unpicklable_keys", "lost_calls", "may_have_lost_more", "checkpoints_fail", "unloadable")
