@@ -24,9 +24,7 @@ class Carts(Adapter):
 
     @tool
     async def add_async(self, ctx: Context, item: str):
-        if await ctx.session.state.aget("cart") is None:
-            await ctx.session.state.aset("cart", [])
-        (await ctx.session.state.aget("cart")).append(item)
+        (await ctx.session.state.asetdefault("cart", [])).append(item)
 
     @tool
     def add_in_stream(self, ctx: Context, item: str):
@@ -291,10 +289,18 @@ def test_a_value_that_would_not_come_back_equal_is_refused(value):
 
 
 @pytest.mark.parametrize(
+    "value", [collections.Counter("aab"), [collections.defaultdict(list)]], ids=repr
+)
+def test_a_container_that_would_lose_its_methods_is_refused(value):
+    error, stored = run(lambda state: state.set("k", value))
+    assert "would come back as a dict" in error.message
+    assert stored == {}
+
+
+@pytest.mark.parametrize(
     "value",
     [
         Size.SMALL,
-        collections.Counter("aab"),
         {(1, 2): [math.nan, np.arange(3), np.float64(1.5)]},
         frozenset({1, "a"}),
     ],

@@ -82,7 +82,7 @@ class State(MutableMapping[str, Any]):
 
     At most 64 keys of 1 to 256 bytes, values of at most 4 KiB when encoded, and 64 KiB in all.
     Values are those that arguments and results may have, if they come back equal. So a plain
-    enum, a dataclass or a pydantic model raises InvalidArgumentsError.
+    enum, a Counter, a dataclass or a pydantic model raises InvalidArgumentsError.
 
     The state can be used only during a call or a hook of its session. In an ``async def`` tool use
     the methods that begin with ``a``; after ``await state.aload()`` reading like a dict works there
@@ -318,7 +318,7 @@ class State(MutableMapping[str, Any]):
         changes = self._changes(values or {}, delete, expected or {})
         if not changes:
             return 0
-        self._refuse_in_loop("await state.aset(…), aupdate, adelete or awrite")
+        self._refuse_in_loop("await state.aset(…), asetdefault, aupdate, adelete or awrite")
         mine = self._begin_write()
         try:
             version: int = self._port.ask(SET, {"changes": changes})
@@ -341,6 +341,15 @@ class State(MutableMapping[str, Any]):
     async def adelete(self, key: str, *, expected: int | None = None) -> None:
         """Does what delete does, on an event loop."""
         await self.awrite(delete=[key], expected=_expected(key, expected))
+
+    async def asetdefault(self, key: str, default: Any = None) -> Any:
+        """Does what setdefault does, on an event loop."""
+        await self.aload()
+        while key not in self:
+            with contextlib.suppress(errors.ConflictError):
+                await self.aset(key, default)
+            await self.aload()
+        return self[key]
 
     async def aupdate(self, other: Any = (), /, **more: Any) -> None:
         """Does what update does, on an event loop."""

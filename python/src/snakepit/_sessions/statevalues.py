@@ -10,6 +10,7 @@ MAX_VALUE: Final = 4 << 10
 
 SCALARS: Final = frozenset({type(None), bool, int, float, str, bytes})
 """Values of these types come back as they are, and can't be changed in place."""
+_CONTAINERS: Final = (list, tuple, dict, set, frozenset)
 
 
 def encode(key: object, value: Any) -> bytes:
@@ -37,19 +38,21 @@ def encode(key: object, value: Any) -> bytes:
 def _refuse_unequal(key: object, value: Any, back: Any) -> None:
     """Compares item by item, since ``==`` says that a list with a NaN or an array differs."""
     kind: type = type(back)
-    if kind in (list, tuple, dict) and isinstance(value, kind) and len(value) == len(back):
+    if kind in (list, tuple, dict) and type(value) is kind and len(value) == len(back):
         for item, item_back in zip(_items(value), _items(back), strict=True):
             _refuse_unequal(key, item, item_back)
         return
-    has_own_encoding = type(value) is kind and kind not in (list, tuple, dict, set, frozenset)
-    if has_own_encoding or _is_equal(value, back):
+    has_own_encoding = type(value) is kind and kind not in _CONTAINERS
+    # A Counter equals its dict, whose update does something else.
+    loses_methods = kind in _CONTAINERS and type(value) is not kind
+    if has_own_encoding or (not loses_methods and _is_equal(value, back)):
         return
     text = (
         f"the state can't keep what {key!r} is to be: a value of type {type(value).__qualname__} "
-        f"would come back as a {kind.__qualname__} that isn't equal to it; nothing was written"
+        f"would come back as a {kind.__qualname__} that differs from it; nothing was written"
     )
     hint = (
-        "store plain data, such as an enum's value or a model's model_dump(), "
+        "store plain data, such as dict(counter), an enum's value or a model's model_dump(), "
         "or keep the object in session.memory"
     )
     raise errors.InvalidArgumentsError(text, hint=hint)
