@@ -80,6 +80,7 @@ func TestSingleHostServesNoDamagedValueAndTellsEachLoss(t *testing.T) {
 	for seed := range damage.Count(t, 24) {
 		isCrash := seed%2 == 0
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
 			dir := copyOfDir(t, map[bool]string{true: crashed, false: stopped}[isCrash])
 			t.Log(damage.Inflict(t, dir, seed/2))
 			n, err := Open(t.Context(), Config{Dir: dir})

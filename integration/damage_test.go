@@ -78,6 +78,7 @@ func TestDamagedFileOfAHostGivesNoWrongAnswerAndNoUntoldLoss(t *testing.T) {
 	crashed, stopped := usedDataDirs(t)
 	for seed := range damage.Count(t, 8) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
 			p := newPlace(t)
 			data := filepath.Join(p.dir, "data")
 			if err := errors.Join(os.Mkdir(data, 0o700), os.CopyFS(data, os.DirFS([]string{crashed, stopped}[seed/4%2]))); err != nil {

@@ -14,7 +14,7 @@ var quotedTest = regexp.MustCompile("`((?:Test[A-Z]|test_)\\w*)`")
 func findInvariants() (map[string]bool, error) {
 	named := map[string]bool{}
 	err := eachFile("DESIGN.md", func(path string) error {
-		text, err := os.ReadFile(path) //nolint:gosec // it's a file of the checkout
+		text, err := os.ReadFile(path)
 		for _, match := range quotedTest.FindAllSubmatch(text, -1) {
 			named[string(match[1])] = true
 		}

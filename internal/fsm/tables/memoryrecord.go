@@ -11,4 +11,3 @@ func MemoryOrZero(r *checkpoint.Record) checkpoint.Record {
 	}
 	return *r
 }
-
