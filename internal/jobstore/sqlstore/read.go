@@ -21,27 +21,34 @@ func (s *store) Get(ctx context.Context, id string) (jobwire.Job, error) {
 
 // find also has a job that a program has just committed.
 func (s *store) find(ctx context.Context, id string) (job, error) {
+	return s.findBy(ctx, "SELECT "+jobColumns+" FROM snakepit.job WHERE id = ?", id)
+}
+
+// findBy is find with a query that takes the id, and gives jobColumns and then further columns.
+func (s *store) findBy(ctx context.Context, query, id string, further ...any) (job, error) {
 	if !isStorable(id) {
 		return job{}, errNoJob(id)
 	}
-	var found []job
-	err := s.read(ctx, func(ctx context.Context, db statements) (err error) {
+	var found job
+	scan := func(row Row) (err error) {
+		found, err = scanJob(row, further...)
+		return err
+	}
+	err := s.read(ctx, func(ctx context.Context, db statements) error {
 		if err := s.awaitInbox(ctx, id); err != nil {
 			return err
 		}
-		found, err = db.jobs(ctx, "id = ?", id)
-		return err
+		return db.each(ctx, scan, query, id)
 	})
-	if err != nil {
+	switch {
+	case err != nil:
 		return job{}, err
-	}
-	if len(found) == 0 {
+	case found.unreadable != nil:
+		return job{}, errDamagedRow()
+	case !found.exists():
 		return job{}, errNoJob(id)
 	}
-	if found[0].unreadable != nil {
-		return job{}, errDamagedRow()
-	}
-	return found[0], nil
+	return found, nil
 }
 
 func (s *store) awaitInbox(ctx context.Context, id string) error {
@@ -102,20 +109,10 @@ func (s *store) Await(ctx context.Context, id string, see func(jobwire.Job) erro
 
 // readOutcome returns no outcome for a job that has none.
 func (s *store) readOutcome(ctx context.Context, id string) (j job, outcome []byte, err error) {
-	j, err = s.find(ctx, id)
-	if err != nil || j.OutcomeSize == 0 {
-		return j, nil, err
-	}
-	err = s.read(ctx, func(ctx context.Context, db statements) error {
-		scan := func(rows Row) (err error) {
-			j, err = scanJob(rows, &outcome)
-			return err
-		}
-		j = job{}
-		return db.each(ctx, scan, "SELECT "+jobColumns+", bytes FROM snakepit.job LEFT JOIN snakepit.outcome USING (seq) WHERE id = ?", id)
-	})
+	const query = "SELECT " + jobColumns + ", (SELECT bytes FROM snakepit.outcome o WHERE o.seq = j.seq) FROM snakepit.job j WHERE id = ?"
+	j, err = s.findBy(ctx, query, id, &outcome)
 	switch {
-	case err != nil || j.OutcomeSize == 0: // It may have been retried or replaced meanwhile.
+	case err != nil || j.OutcomeSize == 0:
 		return j, nil, err
 	case !j.OutcomeSum.matches(outcome):
 		return j, nil, errDamagedOutcome(id)

@@ -15,7 +15,11 @@ type transaction interface {
 // begin starts a transaction that takes as few round trips as it can. Under load, each waits for a core on both sides.
 func (d *Database) begin(ctx context.Context) (transaction, error) {
 	if !d.IsShared {
-		return d.beginDirect(ctx)
+		tx, err := d.beginDirect(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return uninterrupted{tx}, nil
 	}
 	conn, err := d.Writer.Conn(ctx)
 	if err != nil {
@@ -47,6 +51,14 @@ type directTransaction struct {
 func (t directTransaction) commit(context.Context) error { return t.tx.Commit() }
 
 func (t directTransaction) close(context.Context) { _ = t.tx.Rollback() } // It fails after a commit, and with a lost connection.
+
+// uninterrupted lets each statement run to its end, since SQLite's driver starts a goroutine for a statement that can be
+// interrupted. The end of the context of begin still rolls the transaction back, and fails its next statement.
+type uninterrupted struct{ transaction }
+
+func (t uninterrupted) queue(ctx context.Context, s Statement) error {
+	return t.transaction.queue(context.WithoutCancel(ctx), s)
+}
 
 // pipeline holds statements back until one of their results is needed.
 type pipeline struct {
