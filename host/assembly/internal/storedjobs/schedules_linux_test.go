@@ -39,6 +39,10 @@ func TestDeclaredScheduleFollowsTheCode(t *testing.T) {
 	first := r.start().awaitSchedule("it has run", func(j *snakepit.Job) bool { return time.Until(j.Due) > time.Minute })
 	r.wantText(first, "tock")
 	r.wantError(first.Cancel(t.Context()), errdefs.Conflict, "declares")
+	for _, plan := range []snakepit.Plan{{}, {Replace: true}} {
+		_, err := snakepit.Submit(t.Context(), r, "tick", nil, plan, snakepit.CallID(scheduled))
+		r.wantError(err, errdefs.InvalidArguments, "choose another id")
+	}
 	if n, err := snakepit.CancelJobs(t.Context(), r, snakepit.JobFilter{Tool: "tick"}); n != 0 || err != nil {
 		t.Errorf("%d are cancelled, %v", n, err)
 	}

@@ -24,7 +24,7 @@ func (l *Layer) submit(ctx context.Context, r request) (any, error) {
 	if r.Job == nil {
 		return nil, errdefs.New(errdefs.InvalidArguments, "the request has no job")
 	}
-	if err := cmp.Or(l.refuseDeclared(r.id(r.ID)), refuseScheduleID(r.id(r.ID))); err != nil && !r.isDeclaration {
+	if err := refuseScheduleID(r.id(r.ID)); err != nil && !r.isDeclaration {
 		return nil, err
 	}
 	job, err := l.check(ctx, r)
