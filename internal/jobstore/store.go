@@ -147,4 +147,7 @@ type Census struct {
 	HasBlocked bool                     // a job waits for one that has failed or was cancelled
 	Ended      map[jobwire.State]uint64 // by this process
 	Trouble    error                    // why the database can't be used; nil: it can
+
+	// DamagedFinished counts the finished jobs whose rows this process has found damaged. The store may have more.
+	DamagedFinished int
 }

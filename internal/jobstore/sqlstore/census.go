@@ -68,11 +68,12 @@ func (s *store) readSummary(ctx context.Context) (sum jobwire.Summary, err error
 
 // Census implements jobstore.Store.
 func (s *store) Census() jobstore.Census {
+	damaged := len(s.damaged.list())
 	s.census.mu.Lock()
 	defer s.census.mu.Unlock()
 	return jobstore.Census{
 		Summary: s.census.summary, OldestPool: s.census.oldestPool, Unreadable: s.census.unreadable, HasBlocked: s.census.hasBlocked,
-		Ended: maps.Clone(s.census.ended), Trouble: cmp.Or(s.census.damage, s.census.readErr, s.census.writeErr),
+		DamagedFinished: damaged, Ended: maps.Clone(s.census.ended), Trouble: cmp.Or(s.census.damage, s.census.readErr, s.census.writeErr),
 	}
 }
 

@@ -103,6 +103,26 @@ func damagedRowDoesNotRun(r *rig) {
 	r.next("detail").succeed("")
 }
 
+func damagedFinishedRowIsCountedOnceSeen(r *rig) {
+	for _, id := range []string{"read", "listed"} {
+		r.submit(id, plan{})
+		r.next(id).succeed("")
+		r.await(id, jobwire.Done)
+		r.overwrite("job", "detail", id, strings.Replace(r.detail(id), `"attempts":1`, `"attempts":9`, 1))
+	}
+	for range 2 {
+		_, err := r.outcome("read")
+		if r.wantDamage(err); r.Census().DamagedFinished != 1 {
+			r.t.Errorf("after a read, the census is %+v", r.Census())
+		}
+	}
+	if _, err := r.List(r.t.Context(), jobstore.Filter{}, "", 10); err != nil || r.Census().DamagedFinished != 2 {
+		r.t.Errorf("after a list, the census is %+v, %v", r.Census(), err)
+	}
+	r.submit("read", plan{Replace: true, After: hour})
+	r.until("the replaced job isn't counted", func() bool { return r.Census().DamagedFinished == 1 })
+}
+
 // dropChecksums writes a row as a node of an earlier version does.
 func (r *rig) dropChecksums(id string) {
 	r.t.Helper()

@@ -76,6 +76,7 @@ func (s *store) listByID(ctx context.Context, filter jobstore.Filter, cursor str
 	}
 	err := s.read(ctx, func(ctx context.Context, db statements) error {
 		jobs, err := db.jobs(ctx, "state"+unindexed+" IN ("+strings.Join(statesOf(filter), ",")+")"+condition+` ORDER BY id COLLATE "C" LIMIT ?`, append(args, limit)...)
+		s.damaged.note(jobs...)
 		for _, j := range jobs {
 			page.Jobs = append(page.Jobs, j.describe())
 		}
@@ -114,6 +115,7 @@ func (s *store) readSection(ctx context.Context, part section, filter jobstore.F
 		}
 		return nil
 	})
+	s.damaged.note(all...)
 	slices.SortFunc(all, func(a, b job) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.seq, b.seq)) })
 	if part.isLatestFirst {
 		slices.Reverse(all)

@@ -296,6 +296,7 @@ func (s *store) ReadNeeded(ctx context.Context, attempt, after string) (jobwire.
 		if err := db.eachLaterIn(ctx, scan, "SELECT seq, bytes FROM snakepit.outcome WHERE seq IN (%s)", listOf(seqs)); err != nil {
 			return err
 		}
+		s.damaged.note(jobs...)
 		for _, j := range jobs[:len(seqs)] {
 			if j.unreadable != nil || (j.state == jobwire.Done && !j.OutcomeSum.matches(outcomes[j.seq])) {
 				return errDamagedOutcome(j.id)

@@ -44,6 +44,7 @@ func (s *store) findBy(ctx context.Context, query, id string, further ...any) (j
 	case err != nil:
 		return job{}, err
 	case found.unreadable != nil:
+		s.damaged.note(found)
 		return job{}, errDamagedRow()
 	case !found.exists():
 		return job{}, errNoJob(id)

@@ -36,6 +36,7 @@ type store struct {
 	held    heldRuns
 	waiters waiters
 	census  census
+	damaged damagedRows
 }
 
 // Open is jobstore.Driver.Open for an open database. It closes the database after an error.
@@ -45,6 +46,7 @@ func Open(ctx context.Context, db Database, cfg jobstore.Config) (jobstore.Store
 		held:    heldRuns{byID: map[runID]*heldRun{}, byPool: map[string]int{}},
 		waiters: waiters{byID: map[string]map[chan struct{}]bool{}},
 		census:  census{ended: map[jobwire.State]uint64{}},
+		damaged: damagedRows{seqs: map[int64]bool{}},
 	}
 	if err := s.open(ctx); err != nil {
 		return nil, db.explain(errors.Join(err, s.tally.close(), db.close()))

@@ -46,6 +46,7 @@ func rules() map[string]func(*rig) {
 		"damaged arguments don't run":             damagedArgumentsDoNotRun,
 		"a damaged result isn't served":           damagedResultIsNotServed,
 		"a damaged row doesn't run":               damagedRowDoesNotRun,
+		"a damaged finished row is counted":       damagedFinishedRowIsCountedOnceSeen,
 		"a row without checksums runs":            rowWithoutChecksumsRuns,
 		"a refused tool's jobs stand aside":       refusedJobsStandAside,
 		"only an uncontested attempt is released": uncontestedAttemptIsReleased,

@@ -43,6 +43,7 @@ func (s *store) keepUp(ctx context.Context) {
 	_ = s.rescue(ctx, running)
 	_ = s.storeProgress(ctx, running)
 	_ = s.expire(ctx)
+	_ = s.recheckDamagedRows(ctx)
 	if s.db.Shrink != nil {
 		_ = s.db.Shrink(ctx)
 	}

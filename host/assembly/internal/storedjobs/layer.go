@@ -168,6 +168,10 @@ func (l *Layer) Warnings() (all []string) {
 		all = append(all, fmt.Sprintf("%d stored jobs are damaged or can't be read, and don't run; they are kept as unreadable in the tables job and inbox: "+
 			"submit them anew with replace, delete those rows, or mend them and restart or upgrade a host", census.Unreadable))
 	}
+	if census.DamagedFinished > 0 {
+		all = append(all, fmt.Sprintf("at least %d finished jobs have damaged rows, so their outcomes can't be read, and the disk may be failing: "+
+			"`snakepit jobs` lists them; let them expire, or submit them anew with replace if they may run twice", census.DamagedFinished))
+	}
 	if l.hasUnusedFile {
 		all = append(all, "the jobs in "+jobstore.File+" don't run, since only a single host with the driver for SQLite and without job_database runs them: "+
 			"let such a host finish them, or stop this host and remove their folder")
