@@ -64,7 +64,7 @@ func (d *disk) acceptLoss(s *logSurvey) error {
 	// The new generation is on disk first: if this process ends in between, no epoch comes twice all the same.
 	err = d.change(func(id *identity) {
 		id.Generation = max(id.Generation, registry.Generation()) + 1
-		if id.Loss != lostMore {
+		if id.Loss != lostMore && id.Loss != lostAll {
 			id.Loss = s.loss()
 		}
 	})
@@ -142,6 +142,8 @@ func (d *disk) needsConsent(damage error) error {
 func (n *Node) DamageWarning() string {
 	const check = "; the host's log names the files, and the disk may be failing"
 	switch {
+	case n.disk.loss == lostAll:
+		return "the registry's folder was missing or empty, and its loss was accepted: all earlier sessions are lost and begin empty, which take_loss() can't tell them"
 	case n.disk.loss == lostMore:
 		return "the registry's log was damaged, and its loss was accepted: sessions may lack answered calls, which take_loss() tells them, and the newest sessions may be gone"
 	case n.disk.loss == lostLastAppend:

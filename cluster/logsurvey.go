@@ -26,6 +26,7 @@ const (
 	lostNothing    logLoss = ""
 	lostLastAppend logLoss = "last append" // which a power cut may have torn before it was acknowledged
 	lostMore       logLoss = "more"
+	lostAll        logLoss = "all" // with the whole directory, so no survey finds it: see [BeginAfterLoss]
 )
 
 // logSurvey is what a start finds in the files of the log.

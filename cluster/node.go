@@ -152,8 +152,11 @@ func (n *Node) ID() string { return n.id }
 // SetAside says which damaged files Open set aside, and why, one sentence each.
 func (n *Node) SetAside() []string { return slices.Clone(n.disk.aside) }
 
-// HasLostLog reports whether this is the first start since [Recover] has accepted a loss in the log.
-func (n *Node) HasLostLog() bool { return n.disk.loss == lostMore }
+// HasLostLog reports whether this is the first start since [Recover] or [BeginAfterLoss] has accepted a loss in the log.
+func (n *Node) HasLostLog() bool { return n.disk.loss == lostMore || n.HasLostAll() }
+
+// HasLostAll reports whether this is the first start since [BeginAfterLoss].
+func (n *Node) HasLostAll() bool { return n.disk.loss == lostAll }
 
 // Done is closed when the node has ended: its files are closed, its goroutines
 // gone, and everything it's asked fails.

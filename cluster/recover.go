@@ -71,6 +71,20 @@ func Recover(dir string) (r Recovered, err error) {
 	return r, nil
 }
 
+// BeginAfterLoss is [NodeID] for a missing or empty directory that has had a registry. It accepts that loss: the next
+// [Open] makes an empty registry, and [Node.DamageWarning] tells of the loss.
+func BeginAfterLoss(dir string) (node string, err error) {
+	d := &disk{dir: dir}
+	err = d.openIdentity()
+	if err == nil {
+		err = d.change(func(id *identity) { id.Loss = lostAll })
+	}
+	if err != nil {
+		return "", openError(dir, err)
+	}
+	return d.identity.ID, nil
+}
+
 // leaveOthers takes the other nodes out of Raft's configuration and of the registry. The new identity
 // is on disk first: if this process ends in between, nothing goes on under the old identity, and a
 // second try completes the recovery.

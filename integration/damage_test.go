@@ -124,12 +124,20 @@ func TestHostThatHasLostItsRegistryNeedsConsent(t *testing.T) {
 			t.Parallel()
 			h := newPlace(t).diaryHost(t, "pool_size=1")
 			h.session(t, "ann").add(1)
+			if _, err := snakepit.Submit(t.Context(), h.client, "add", map[string]any{"entry": 7}, snakepit.Plan{After: time.Hour}); err != nil {
+				t.Fatal(err)
+			}
 			h.stop(t, syscall.SIGTERM)
 			if err := errors.Join(os.RemoveAll(filepath.Join(h.dataDir(), "registry")), os.RemoveAll(filepath.Join(h.dataDir(), alsoMissing))); err != nil {
 				t.Fatal(err)
 			}
 			if _, isAccepted := serveDamaged(t, h.place, h.dataDir()); !isAccepted {
 				t.Error("the host has begun a new registry unasked")
+			}
+			h.place.must(t, "jobs", "--data-dir", h.dataDir()) // It waits for the store.
+			status := h.place.run(t, "status", "--data-dir", h.dataDir()).stdout
+			if !strings.Contains(status, "all earlier sessions are lost") || !strings.Contains(status, "paused, because the registry was lost") {
+				t.Errorf("the status doesn't tell of the loss:\n%s", status)
 			}
 		})
 	}

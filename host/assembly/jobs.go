@@ -40,7 +40,7 @@ func (h *Host) newStoredJobs(engine *host.Host, lookups jobs.Lookups) jobs.Store
 		CheckRoom: func(bytes int) error { return checkRoomForJob(h.dirs.Data(), bytes) },
 	}
 	if h.registry != nil {
-		cfg.Store.Node = h.registry.ID()
+		cfg.Store.Node, cfg.Store.HasLostRegistry = h.registry.ID(), h.registry.HasLostAll()
 	}
 	cfg.Store.RecordTTL = k.JobTTL
 	if h.set.loaded.Origin("job_ttl").IsDefault() {

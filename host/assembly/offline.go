@@ -82,7 +82,7 @@ func Recover(dataDir string) (RegistryReport, error) {
 	r := RegistryReport{DataDir: dataDir}
 	err := datadir.WithRegistry(dataDir, func(registry string) error {
 		if datadir.CheckRegistry(dataDir) != nil { // Nothing is left of the registry, so the next host begins a new one.
-			id, err := cluster.NodeID(registry)
+			id, err := cluster.BeginAfterLoss(registry)
 			r.Node, r.Gone = id, []string{}
 			return err
 		}

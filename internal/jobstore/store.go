@@ -38,6 +38,8 @@ type Config struct {
 	Path string // its folder has the node's own files, also with a URL
 	// Owner is the id of the host's registry. A store that another owner has left is paused.
 	Owner string
+	// HasLostRegistry says that Owner's registry has begun empty, in the place of a lost one.
+	HasLostRegistry bool
 	// Node is the id of this node, which stays through its restarts.
 	Node string
 	// AllNodesAreCurrent reports whether each node reads this version's format. Until then Open migrates nothing.

@@ -15,10 +15,11 @@ import (
 // The values of jobwire.Summary.Paused.
 const (
 	pausedByOperator = "an operator has paused the jobs"
-	pausedByRestore  = "the jobs are paused since the restore, because some may have run after the backup"
+	pausedByNewOwner = "the jobs are paused, because the registry was restored, recovered or replaced: some that wait may have run"
 	pausedBySetback  = "the jobs are paused, because their database has lost commits, as by damage, a restore or a failover: " +
 		"some that wait may have run, and the latest ones may be missing"
-	pausedByLoss = "the jobs are paused, because " + jobstore.File + " was missing or had lost all its content: all earlier jobs are lost, unless you restore a backup"
+	pausedByLostRegistry = "the jobs are paused, because the registry was lost with all sessions: a job of a session would find that session empty"
+	pausedByLoss         = "the jobs are paused, because " + jobstore.File + " was missing or had lost all its content: all earlier jobs are lost, unless you restore a backup"
 )
 
 // Cancel implements jobstore.Jobs.

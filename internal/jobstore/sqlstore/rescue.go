@@ -111,7 +111,10 @@ func (c *change) changeOwner(ctx context.Context) error {
 		return err
 	}
 	c.owner = c.store.cfg.Owner
-	return c.distrust(ctx, pausedByRestore)
+	if c.store.cfg.HasLostRegistry {
+		return c.distrust(ctx, pausedByLostRegistry)
+	}
+	return c.distrust(ctx, pausedByNewOwner)
 }
 
 func (c *change) refuseOwnerThatLives(ctx context.Context) error {

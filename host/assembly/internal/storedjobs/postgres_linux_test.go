@@ -95,7 +95,7 @@ func TestAnotherRegistryTakesTheDatabaseOverAndPausesIt(t *testing.T) {
 	r.must(r.Close())
 	r.cfg.DataDir = t.TempDir()
 	r.start()
-	r.until("the jobs are paused", func() bool { return strings.Contains(fmt.Sprint(r.Warnings()), "paused since the restore") })
+	r.until("the jobs are paused", func() bool { return strings.Contains(fmt.Sprint(r.Warnings()), "recovered or replaced") })
 	if ids := r.ids(r); ids != "a" {
 		t.Errorf("the jobs are %q", ids)
 	}
