@@ -179,6 +179,33 @@ def test_sleep_runs_the_hooks_and_ends_the_resources():
         assert harness.memory() == {"notes": ["a", "ended", "saved", "b", "again"]}
 
 
+@pytest.mark.parametrize(
+    ("saves", "loss"),
+    [([b"tea"], MemoryLoss(is_exact=False)), ([None], None), ([b"tea", None], None)],
+)
+def test_restore_without_the_data_that_hooks_have_kept_is_a_loss(saves, loss):
+    class Cart(Adapter):
+        def on_session_save(self, _session):
+            return self.kept
+
+        def on_session_restore(self, session, saved): ...
+
+        @tool
+        def take_loss(self, ctx: Context) -> str:
+            return repr(ctx.session.take_loss())
+
+    with Harness(Cart, session="ann") as harness:
+        assert harness.call("take_loss") == "None"
+        for kept in saves:
+            harness.adapter.kept = kept
+            harness.sleep()
+            assert harness.call("take_loss") == "None"
+        for _ in range(2):
+            harness.kill_worker()
+            assert harness.call("take_loss") == repr(loss)
+            assert harness.call("take_loss") == "None"
+
+
 def test_running_call_fails_with_its_killed_worker(notes):
     notes.adapter.work = lambda ctx: [ctx.check() for _ in iter(int, 1)]
     running = notes.start("run")

@@ -275,6 +275,7 @@ class Memories:
         stay.tracker.note(*image.as_read)
         stay.key_order.resume(list(memory), image.layout.places or [])
         stay.folder = self.folder_of(call.request.session)
+        stay.has_hook_data = bool(image.layout.has_hook_data)
         if self._has_restore_hook and image.saved:  # a copy's checkpoint names the original
             stay.saved = Saved(call.request.session, image.saved.data)
         return stay

@@ -186,8 +186,8 @@ def _run(hook: Hook, method: Callable[..., Any], *, can_restore: bool) -> Callab
                 restoring.note_ended()
             if hook in (OPEN, RESTORE):
                 restoring.note_arriving(given.get("saved"))
-            if hook is RESTORE and given["saved"] is None:
-                given["saved"] = restoring.saved()
+            if hook is RESTORE:
+                given["saved"] = restoring.begin_restore(given["saved"])
         value = method(session, *(given[name] for name in hook.more))
         if inspect.iscoroutine(value):
             return _result_of(hook, value, restoring)

@@ -71,16 +71,30 @@ class Restoring:
         if self._stay is None:
             self._departures.note_arriving(self._session, self._epoch, saved)
 
+    def begin_restore(self, from_host: bytes | None) -> bytes | None:
+        """Gives the bytes for the restore hook. None is a loss if the hooks have kept data."""
+        saved = self.saved() if from_host is None else from_host
+        if self._current is None:
+            return saved
+        if saved is not None:
+            self._current.has_hook_data = True
+        elif self._current.has_hook_data:
+            self._current.note_unknown_loss()
+        return saved
+
     def note_saving(self) -> None:
         """Records that the save hook runs, which outdates all earlier bytes."""
-        self.note_saved(None)
-        if self._stay is not None:
+        if self._stay is None:
+            self._departures.note_saved(self._session, self._epoch, None)
+        else:
             self._stay.newly_saved = self._stay.restored_with = None
 
     def note_saved(self, saved: bytes | None) -> None:
-        """Records the save hook's result for a session without a dict."""
+        """Records the save hook's result. A session with a dict notes only whether there is one."""
         if self._stay is None:
             self._departures.note_saved(self._session, self._epoch, saved)
+        else:
+            self._stay.has_hook_data = saved is not None
 
     def note_restored(self) -> None:
         """Records the hook's success. Only a repeat of that hook gets the saved bytes again."""

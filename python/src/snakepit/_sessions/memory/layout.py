@@ -65,6 +65,8 @@ class Layout(_Numbered):
     """The sizes of the list of files, and of all files."""
     places: list[int] | msgspec.UnsetType = msgspec.UNSET
     """The places of the keys in the order in which their values are pickled. It's only a hint."""
+    has_hook_data: bool | msgspec.UnsetType = msgspec.UNSET
+    """The session's hooks keep data, whether or not this checkpoint has it."""
 
     def size(self) -> int:
         """Gives the bytes of all parts."""

@@ -20,7 +20,8 @@ class MemoryLoss:
 
     The host that counted them was lost too, and the session is local or had a call in its last 30
     seconds. Or a hook or a resource's end by which the session left its worker failed, ran out of
-    time, was skipped, or died before a checkpoint had its work.
+    time, was skipped, or died before a checkpoint had its work. Or on_session_restore got None,
+    although the session's last on_session_save had returned bytes.
     """
     state_is_newer: bool = False
     """``session.state`` has changes that were made after the checkpoint, or without one."""

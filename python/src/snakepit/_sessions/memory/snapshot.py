@@ -60,6 +60,7 @@ def take(
     loss = combined(stay.loss, MemoryLoss(keys=keys) if keys else None)
     taken = sink.snapshot(loss, left_out, stay.newly_saved or stay.saved)
     taken.layout.places = stay.key_order.places(items) or UNSET
+    taken.layout.has_hook_data = stay.has_hook_data or UNSET
     if stay.files is not None:
         taken.add_files(stay.files)
     return taken

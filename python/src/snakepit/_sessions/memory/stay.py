@@ -37,6 +37,8 @@ class Stay:
     """What was loaded with the dict. Each checkpoint has it until on_session_restore has had it."""
     newly_saved: Saved | None = None
     """What the host has sent for the latest checkpoint. A session may come back to this dict."""
+    has_hook_data: bool = False
+    """The last on_session_save has returned bytes, so a restore without any is a loss."""
     awaits_restore: bool = False
     """The adapter has an on_session_restore, which must run before the session's next call."""
     size: int | None = None
@@ -103,7 +105,7 @@ class Stay:
         if not is_unused:
             self.restored_with = None
         if saved is not None:
-            self.newly_saved = saved
+            self.newly_saved, self.has_hook_data = saved, True
         elif not self.awaits_restore:  # a later host lacks the bytes that the hook is to get
             self.newly_saved = self.restored_with
 
