@@ -14,7 +14,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/storedjobs"
 	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
-	"github.com/snakepit-go/snakepit/internal/backupfile"
 	"github.com/snakepit-go/snakepit/internal/backups"
 	"github.com/snakepit-go/snakepit/internal/bucket"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -84,17 +83,24 @@ func roomOf(dir string) (free, size uint64) {
 	return disk.Free, disk.Size
 }
 
-// writeScheduled keeps a warning for as long as the latest backup lacks memory that it was to include.
+// writeScheduled keeps a warning for as long as the latest backup lacks something that it was to include.
 func (b *backupWriter) writeScheduled(ctx context.Context, w io.Writer) error {
 	report, err := b.write(ctx, w, b.set.host.BackupMemory)
 	if err != nil {
 		return err
 	}
-	if len(report.Reasons) == 0 {
+	var lacks []string
+	if report.jobsLoss != "" {
+		lacks = append(lacks, "the stored jobs ("+report.jobsLoss+")")
+	}
+	if len(report.Reasons) > 0 {
+		lacks = append(lacks, fmt.Sprintf("the memory of %d sessions; %s", report.Lacking, report.Reasons[0]))
+	}
+	if len(lacks) == 0 {
 		b.partial.Store(nil)
 		return nil
 	}
-	b.partial.Store(new(fmt.Sprintf("the latest backup for backup_dir lacks the memory of %d sessions; %s", report.Lacking, report.Reasons[0])))
+	b.partial.Store(new("the latest backup for backup_dir lacks " + strings.Join(lacks, " and ")))
 	return backups.ErrPartial
 }
 
@@ -116,14 +122,24 @@ func (b *backupWriter) hasFailed() bool {
 	return len(b.warnings()) > 0
 }
 
-func (b *backupWriter) write(ctx context.Context, w io.Writer, withMemory bool) (checkpoint.BackupReport, error) {
+// fileReport says what a backup file has.
+type fileReport struct {
+	checkpoint.BackupReport
+
+	jobsLoss string // why it lacks the stored jobs; empty: it has them, or there are none
+}
+
+func (b *backupWriter) write(ctx context.Context, w io.Writer, withMemory bool) (report fileReport, err error) {
 	release := b.jobs.HoldForBackup()
 	defer release()
-	err := b.withJobStore(ctx, func(store io.Reader, size int64) error { return backupfile.WriteJobs(w, store, size) })
-	if err != nil {
-		return checkpoint.BackupReport{}, err
+	if report.jobsLoss, err = b.writeJobs(ctx, w); err != nil {
+		return report, err
 	}
-	w = jobstore.ReleaseAtWrite(w, release)
+	report.BackupReport, err = b.writeSessions(ctx, jobstore.ReleaseAtWrite(w, release), withMemory)
+	return report, err
+}
+
+func (b *backupWriter) writeSessions(ctx context.Context, w io.Writer, withMemory bool) (checkpoint.BackupReport, error) {
 	if !withMemory {
 		return b.registry.BackupWith(ctx, w, nil, nil)
 	}
@@ -137,7 +153,11 @@ func (b *backupWriter) write(ctx context.Context, w io.Writer, withMemory bool) 
 // Backup implements rpc.ClusterBackup.
 func (b *backupWriter) Backup(ctx context.Context, w io.Writer, asked rpc.MemoryChoice) (*snakepitv1.ClusterBackupMemory, error) {
 	r, err := b.write(ctx, w, b.includesMemory(asked))
-	return &snakepitv1.ClusterBackupMemory{Included: uint64(r.Included), Lacking: uint64(r.Lacking), Reasons: r.Reasons}, err //nolint:gosec // counts aren't negative
+	has := &snakepitv1.ClusterBackupMemory{Included: uint64(r.Included), Lacking: uint64(r.Lacking), Reasons: r.Reasons} //nolint:gosec // counts aren't negative
+	if r.jobsLoss != "" {
+		has.LacksJobs, has.Reasons = true, append([]string{r.jobsLoss}, r.Reasons...)
+	}
+	return has, err
 }
 
 func (b *backupWriter) includesMemory(asked rpc.MemoryChoice) bool {

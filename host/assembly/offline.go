@@ -29,6 +29,7 @@ type RegistryReport struct {
 	WithoutMemory  int    `json:"without_memory,omitempty"`   // sessions that had a checkpoint which the backup lacks
 
 	HasJobs      bool   `json:"has_jobs,omitempty"`       // the backup's stored jobs were restored
+	LacksJobs    bool   `json:"lacks_jobs,omitempty"`     // the backup lacks its stored jobs, since they were damaged
 	JobsSetAside string `json:"jobs_set_aside,omitempty"` // the new path of the store of jobs that was there
 }
 
@@ -48,7 +49,7 @@ type RegistryReport struct {
 // nothing has changed.
 func Restore(dataDir string, backup io.Reader, past uint64) (RegistryReport, error) {
 	var made cluster.Restored
-	var hasJobs bool
+	var jobs jobsInBackup
 	aside, err := datadir.Replace(dataDir, func(old, next datadir.Folders) (err error) {
 		if f, ok := backup.(*bucket.File); ok {
 			past = max(past, f.Generation)
@@ -56,7 +57,7 @@ func Restore(dataDir string, backup io.Reader, past uint64) (RegistryReport, err
 				return err
 			}
 		}
-		backup, hasJobs, err = restoreJobs(backup, next.Jobs)
+		backup, jobs, err = restoreJobs(backup, next.Jobs)
 		if err != nil {
 			return err
 		}
@@ -70,7 +71,7 @@ func Restore(dataDir string, backup io.Reader, past uint64) (RegistryReport, err
 	return RegistryReport{
 		DataDir: dataDir, Node: made.Node, Cluster: made.Cluster, From: made.From, Generation: made.Generation, Sessions: made.Sessions,
 		Gone: []string{}, SetAside: aside.Registry, MemorySetAside: aside.Memory, WithoutMemory: made.WithoutMemory,
-		HasJobs: hasJobs && err == nil, JobsSetAside: aside.Jobs,
+		HasJobs: jobs == wholeJobs && err == nil, LacksJobs: jobs == lostJobs, JobsSetAside: aside.Jobs,
 	}, err
 }
 

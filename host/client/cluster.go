@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 
@@ -125,19 +126,26 @@ func (c *Client) Rebalance(ctx context.Context, r *snakepitv1.ClusterRebalanceRe
 }
 
 // Backup writes a backup: the sessions with their state and their memory, the nodes, the processes and the stored jobs.
-// The backup is complete only if Backup returns no error. If a checkpoint can't be read, w gets all the rest, and the
-// error is not_found.
+// The backup is complete only if Backup returns no error. If a checkpoint can't be read or the store of jobs is damaged,
+// w gets all the rest, and the error is not_found.
 func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 	memory, err := c.BackupWith(ctx, w, &snakepitv1.ClusterBackupRequest{})
 	if err != nil || len(memory.GetReasons()) == 0 {
 		return err
 	}
-	return errdefs.New(errdefs.NotFound, "the backup is written, but lacks the memory of %d sessions: %s", memory.GetLacking(), strings.Join(memory.GetReasons(), "; "))
+	var lacks []string
+	if memory.GetLacksJobs() {
+		lacks = append(lacks, "the stored jobs")
+	}
+	if memory.GetLacking() > 0 {
+		lacks = append(lacks, fmt.Sprintf("the memory of %d sessions", memory.GetLacking()))
+	}
+	return errdefs.New(errdefs.NotFound, "the backup is written, but lacks %s: %s", strings.Join(lacks, " and "), strings.Join(memory.GetReasons(), "; "))
 }
 
 // BackupWith is [Client.Backup] that can leave the memory of sessions out, and says what the
-// backup has of that. The result is nil if no session has a checkpoint. A checkpoint that
-// can't be read is no error, so look at Lacking.
+// backup has of that. The result may be nil if no session has a checkpoint. A checkpoint that
+// can't be read is no error, nor is a damaged store of jobs, so look at Lacking and LacksJobs.
 func (c *Client) BackupWith(ctx context.Context, w io.Writer, r *snakepitv1.ClusterBackupRequest) (memory *snakepitv1.ClusterBackupMemory, err error) {
 	ctx, cancel := context.WithCancel(ctx) // After an error of w, the host must let go of the checkpoints.
 	defer cancel()

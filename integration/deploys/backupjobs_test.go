@@ -109,3 +109,28 @@ func TestBackupWithoutJobsHasTheOldFormatAndLeavesAStorePaused(t *testing.T) {
 	h.want("status", "paused")
 	h.want("jobs show later", "exit 0…queued")
 }
+
+func TestBackupBesideDamagedJobsIsPartialAndItsRestoreSaysSo(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.write("gate", "")
+	h := s.jobHost()
+	h.want("call shout word=jam --session ann", "exit 0…JAM")
+	h.want("submit shout word=tea --id later --after 1h", "exit 0")
+	h.stop()
+	store := filepath.Join(s.dir, "h", "stored-jobs")
+	content, err := os.ReadFile(filepath.Join(store, "jobs.db"))
+	s.check(err)
+	const page = 4096
+	clear(content[3*page : 4*page])
+	s.check(os.WriteFile(filepath.Join(store, "jobs.db"), content, 0o600))
+
+	h.start()
+	h.want("cluster backup shop", "exit 1…shop.partial…lacks the stored jobs…damaged")
+	h.want("sessions restore shop.partial", "exit 0…kept=1")
+	h.stop()
+	s.check(os.RemoveAll(filepath.Join(s.dir, "h")))
+	h.want("cluster restore shop.partial", "exit 0…stored jobs are missing")
+	h.start()
+	h.want("sessions", "exit 0…ann")
+}

@@ -14,6 +14,7 @@ import (
 
 // FormatWithJobs is the version of a file that begins with a store of jobs: Magic, a line of JSON with the store's
 // size, the store's file, and that file's SHA-256. A whole backup of Format or FormatWithMemory follows.
+// An empty store stands for a damaged one, which the backup lacks.
 const FormatWithJobs = 3
 
 // The header of FormatWithJobs is these two texts around the store's size.
@@ -33,6 +34,16 @@ func WriteJobs(w io.Writer, store io.Reader, size int64) error {
 	}
 	_, err := w.Write(sum.Sum(nil))
 	return err
+}
+
+// WriteLostJobs is [WriteJobs] for a store that is damaged.
+func WriteLostJobs(w io.Writer) error { return WriteJobs(w, bytes.NewReader(nil), 0) }
+
+// HasLostJobs reports whether [WriteLostJobs] has begun a backup that [HasJobs]. It consumes nothing.
+func HasLostJobs(r *bufio.Reader) bool {
+	const lostHead = jobsHead + "0" + jobsTail
+	head, _ := r.Peek(len(lostHead)) // ReadJobs reports a backup that ends here.
+	return string(head) == lostHead
 }
 
 // HasJobs reports whether a backup begins with a store of jobs. It consumes nothing.

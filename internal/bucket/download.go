@@ -46,7 +46,7 @@ func (b *Backup) Read(ctx context.Context, progress func(done, total int64), use
 		d.total += size
 	}
 	f := &File{Generation: b.Generation, EachBundle: func(use func(string, io.Reader) error) error { return d.eachBundle(ctx, use) }}
-	if len(b.index.Jobs) > 0 {
+	if len(b.index.Jobs) > 0 || b.index.HasLostJobs {
 		f.WriteJobs = func(to io.Writer) error { return d.writeJobs(ctx, to) }
 	}
 	return pipe(ctx, d.writeFile, func(r io.Reader) error {
@@ -106,9 +106,11 @@ func (d *download) eachBundle(ctx context.Context, use func(hash string, archive
 }
 
 func (d *download) writeJobs(ctx context.Context, to io.Writer) error {
+	if d.index.HasLostJobs {
+		return ErrJobsLost
+	}
 	err := d.writeStream(ctx, d.index.Jobs, to)
 	if d.isNamed && errors.Is(err, errNoChunk) {
-		d.HasLostJobs = true
 		return ErrJobsLost
 	}
 	return err

@@ -21,7 +21,6 @@ type Backup struct {
 	Gaps        []Gap    // by their sessions' ids; a backup that was chosen by its name lists none
 
 	LostBundles []string // the hashes of the deployed code that Read has found damaged, and left out
-	HasLostJobs bool     // Read has found the store of jobs damaged, and left it out
 
 	*chunks
 
@@ -92,7 +91,7 @@ func errNoBackup(name string, newest []string) error {
 		e.Hint = "nothing was changed: check the URL and AWS_ENDPOINT_URL"
 		return e
 	}
-	wanted := "backup that has its registry and its deployed code"
+	wanted := "backup that has its registry, its deployed code and its jobs"
 	if name != "" {
 		wanted = "backup " + name
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/snakepit-go/snakepit/internal/jobstore"
 )
 
 func (n *node) backUpJobs(t *testing.T, store string) {
@@ -46,7 +48,29 @@ func TestBackupThatLacksItsJobsIsRestoredOnlyByItsName(t *testing.T) {
 		if b, store, err := w.restoreJobs(t, ""); store != older || len(b.Skipped) != 1 || err != nil {
 			t.Errorf("%.20q after %q, %v", store, b.Skipped, err)
 		}
-		if b, _, err := w.restoreJobs(t, newest.Name); !errors.Is(err, ErrJobsLost) || !b.HasLostJobs {
+		if _, _, err := w.restoreJobs(t, newest.Name); !errors.Is(err, ErrJobsLost) {
+			t.Errorf("by its name: %v", err)
+		}
+	})
+}
+
+func TestBackupOfADamagedStoreIsWrittenAndDisplacesNoWholeOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld()
+		n := w.node("registry")
+		n.cfg.Keep = 1
+		n.backUpJobs(t, "sound")
+		n.cfg.WithJobs = func(context.Context, func(io.Reader, int64) error) error { return jobstore.ErrDamaged }
+		n.backUp(t, "")
+		b, store, err := w.restoreJobs(t, "")
+		if store != "sound" || len(b.Skipped) != 1 || err != nil {
+			t.Fatalf("%q after %q, %v", store, b.Skipped, err)
+		}
+		name, flaw, _ := strings.Cut(b.Skipped[0], " ")
+		if !strings.HasPrefix(flaw, "lacks the stored jobs") {
+			t.Errorf("the newer backup %s", flaw)
+		}
+		if _, _, err := w.restoreJobs(t, name); !errors.Is(err, ErrJobsLost) {
 			t.Errorf("by its name: %v", err)
 		}
 	})

@@ -23,6 +23,8 @@ const (
 	timeLayout = "20060102T150405Z"
 	// lacksCode begins index.Lacks if the backup lacks the code in force.
 	lacksCode = "the deployed code"
+	// lacksJobs begins index.Lacks if the backup has that code, and lacks the host's jobs.
+	lacksJobs = "the stored jobs"
 
 	maxChunk = 1 << 20
 	// maxObjects bounds a listing, and maxIndex the bytes of an index that names so many.
@@ -54,6 +56,8 @@ type index struct {
 
 	// Jobs has the chunks of the SQLite store of jobs. A release without jobs ignores it, and its pruning keeps all of Chunks.
 	Jobs []string `json:"jobs,omitempty"`
+	// HasLostJobs says that the host's store of jobs was damaged, and so is left out.
+	HasLostJobs bool `json:"lost_jobs,omitempty"`
 
 	Chunks  map[string]int64 `json:"chunks"`  // all that the backup needs, with their sizes
 	Garbage []string         `json:"garbage"` // the keys that its writer may delete, and no later backup may use
@@ -166,11 +170,14 @@ func (v inventory) hasAll(x *index, hashes []string) bool {
 // lacksOnlyMemory reports whether a backup is whole, or lacks only checkpoints.
 func (v inventory) lacksOnlyMemory(x *index) bool {
 	parts := append(slices.Collect(maps.Values(x.Bundles)), x.Registry, x.Checkpoints, x.Jobs)
-	return !LacksCode(x.Lacks) && v.hasAll(x, slices.Concat(parts...))
+	return !IsPassedOver(x.Lacks) && v.hasAll(x, slices.Concat(parts...))
 }
 
-// LacksCode reports whether a Report.Lacks names the deployed code, so that a restore passes the backup over.
-func LacksCode(lacks string) bool { return strings.HasPrefix(lacks, lacksCode) }
+// IsPassedOver reports whether a Report.Lacks names the deployed code or the jobs, so that a restore takes the backup
+// only by its name.
+func IsPassedOver(lacks string) bool {
+	return strings.HasPrefix(lacks, lacksCode) || strings.HasPrefix(lacks, lacksJobs)
+}
 
 // flaw says why a backup isn't whole; empty: it's whole.
 func (v inventory) flaw(x *index) string {

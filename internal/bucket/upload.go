@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // upload writes the chunks of one backup that the bucket lacks, and names them in the index. It's for one goroutine.
@@ -26,6 +28,7 @@ type upload struct {
 	suffix   string    // of the keys, so that no key is written again after it was garbage
 	index    *index
 	progress *Progress
+	jobsLoss string // why the backup lacks the host's jobs, if index.HasLostJobs
 
 	checkpoints stream
 	counted     int64 // what progress.Done has of the current checkpoint
@@ -50,6 +53,10 @@ func (u *upload) run(cfg Config) (memory checkpoint.BackupReport, err error) {
 	defer release()
 	if cfg.WithJobs != nil {
 		err = cfg.WithJobs(u.ctx, u.addJobs)
+	}
+	if errors.Is(err, jobstore.ErrDamaged) {
+		u.index.HasLostJobs, u.jobsLoss = true, errdefs.Of(err).Message
+		err = nil
 	}
 	if err == nil {
 		memory, err = u.addAll(cfg.Source, release)
@@ -86,6 +93,9 @@ func (u *upload) addAll(from Source, releaseJobs func()) (memory checkpoint.Back
 		return memory, err
 	}
 	lacks, err := u.addCode(from)
+	if u.index.HasLostJobs {
+		lacks = append(lacks, fmt.Sprintf("%s (%s)", lacksJobs, u.jobsLoss))
+	}
 	if len(memory.Reasons) > 0 {
 		lacks = append(lacks, fmt.Sprintf("the memory of %d sessions (%s)", memory.Lacking, memory.Reasons[0]))
 	}

@@ -33,7 +33,8 @@ type Config struct {
 	Source   Source
 	Node     string // its name
 	Log      hclog.Logger
-	// WithJobs passes use a copy of the host's store of jobs, if it has one. Nil: it has none.
+	// WithJobs passes use a copy of the host's store of jobs, if it has one. Nil: it has none. After jobstore.ErrDamaged,
+	// the backup goes on without the jobs.
 	WithJobs func(ctx context.Context, use func(store io.Reader, size int64) error) error
 	// HoldJobs keeps jobs from changing sessions until release. Nil: there are none.
 	HoldJobs func() (release func())

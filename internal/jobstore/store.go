@@ -81,7 +81,7 @@ type Store interface {
 	Now() time.Time
 	// Census doesn't block.
 	Census() Census
-	// Snapshot copies a store that is a file to a new file.
+	// Snapshot copies a store that is a file to a new file. It fails with [ErrDamaged] for a damaged store.
 	Snapshot(ctx context.Context, path string) error
 }
 

@@ -44,8 +44,8 @@ func (p *program) backupToBucket(ctx context.Context, url string, asked *snakepi
 		if r.GetLacks() != "" {
 			e := errdefs.New(errdefs.NotFound, "the backup is written, but lacks %s", r.GetLacks())
 			e.Hint = "a restore takes that memory from an older backup, if one has it; back up again when the nodes or disks are back"
-			if bucket.LacksCode(r.GetLacks()) {
-				e.Hint = "a restore uses this backup only with --backup " + r.GetName() + "; back up again when the nodes or disks are back"
+			if bucket.IsPassedOver(r.GetLacks()) {
+				e.Hint = "a restore uses this backup only with --backup " + r.GetName() + "; back up again when that is mended"
 			}
 			return e
 		}
@@ -125,9 +125,6 @@ func (p *program) readFromBucket(ctx context.Context, url, name string, sessions
 	bar.End()
 	for _, hash := range b.LostBundles {
 		_, _ = fmt.Fprintf(p.stderr, "snakepit: the deployed code %.12s is damaged, and left out: deploy it again if you need it\n", output.Clean(hash))
-	}
-	if b.HasLostJobs {
-		_, _ = fmt.Fprintln(p.stderr, "snakepit: the backup's stored jobs are damaged, and left out")
 	}
 	return err
 }

@@ -31,7 +31,7 @@ nodes, the records of processes, and the stored jobs unless they are in PostgreS
 write that was acknowledged before it began. This also works for a host that isn't in a cluster.
 
 If a checkpoint can't be read, the backup is written without it to FILE.partial, and the command
-names the session and fails.
+names the session and fails. A damaged store of jobs is left out in the same way.
 
 An existing file is replaced only once the new backup is complete and on disk. The backup contains
 the data of sessions, so protect it accordingly. With the knob backup_dir, a host writes backups on
@@ -105,11 +105,11 @@ func (p *program) clusterBackup(ctx context.Context, b *backupRun, name string) 
 type backupRun struct {
 	host    backend.ClusterReader
 	request *snakepitv1.ClusterBackupRequest
-	memory  *snakepitv1.ClusterBackupMemory // set by write; nil: no session has a checkpoint
+	memory  *snakepitv1.ClusterBackupMemory // set by write; nil: no session has a checkpoint, and no jobs are left out
 	file    string                          // set by writeFile
 }
 
-// writeFile writes the backup to path, or beside path if it lacks memory that it was to include.
+// writeFile writes the backup to path, or beside path if it lacks something that it was to include.
 func (b *backupRun) writeFile(ctx context.Context, path string) (size int64, err error) {
 	b.file = path
 	size, err = backups.WriteFile(path, func(w io.Writer) error {
@@ -131,19 +131,25 @@ func (b *backupRun) write(ctx context.Context, w io.Writer) (err error) {
 	return err
 }
 
-// reportLacking tells of the checkpoints that the backup lacks. They're an error if it was to include them.
+// reportLacking tells of what the backup lacks. That is an error if the backup was to include it.
 func (b *backupRun) reportLacking(stderr io.Writer) error {
-	lacking := b.memory.GetLacking()
-	if lacking == 0 {
-		return nil
+	var lacks, cures []string
+	reasons := b.memory.GetReasons()
+	if b.memory.GetLacksJobs() && len(reasons) > 0 {
+		lacks, reasons = append(lacks, "the stored jobs ("+reasons[0]+")"), reasons[1:]
+		cures = append(cures, "keep an older backup for the jobs")
 	}
-	if len(b.memory.GetReasons()) == 0 {
+	if lacking := b.memory.GetLacking(); len(reasons) > 0 {
+		lacks = append(lacks, fmt.Sprintf("the memory of %d of %d sessions: %s", lacking, lacking+b.memory.GetIncluded(), strings.Join(reasons, "; ")))
+		cures = append(cures, "back up again when the nodes or disks of those sessions are back, or close the sessions")
+	} else if lacking > 0 {
 		_, _ = fmt.Fprintf(stderr, "snakepit: sessions whose ctx.session.memory isn't in this backup: %d; --memory includes it\n", lacking)
+	}
+	if len(lacks) == 0 {
 		return nil
 	}
-	e := errdefs.New(errdefs.NotFound, "the backup is written to %s, but lacks the memory of %d of %d sessions: %s",
-		cmp.Or(b.file, "stdout"), lacking, lacking+b.memory.GetIncluded(), strings.Join(b.memory.GetReasons(), "; "))
-	e.Hint = "the backup has everything else, including their state; back up again when their nodes or disks are back, or close those sessions"
+	e := errdefs.New(errdefs.NotFound, "the backup is written to %s, but lacks %s", cmp.Or(b.file, "stdout"), strings.Join(lacks, " and "))
+	e.Hint = "the backup has everything else, including the sessions' state; " + strings.Join(cures, "; ")
 	return e
 }
 

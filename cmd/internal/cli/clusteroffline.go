@@ -26,7 +26,7 @@ Sessions get their ctx.session.memory back. Checkpoints that the directory alrea
 too. So is its store of jobs, if the backup has one. After a restore, stored jobs are paused until
 snakepit jobs resume.
 
-From s3://BUCKET/PREFIX the command takes the newest backup that has its deployed code. A session
+From s3://BUCKET/PREFIX the command takes the newest backup that has its code and jobs. A session
 whose checkpoint that backup lacks gets its memory from the newest backup that has it, and the command
 names it. The command reaches the store by the AWS_ variables of its own environment.
 
@@ -61,6 +61,9 @@ func (p *program) clusterRestore(ctx context.Context, from, name string, past ui
 		return err
 	}
 	p.noteEmptyMemories(uint64(r.WithoutMemory)) //nolint:gosec // a count isn't negative
+	if r.LacksJobs {
+		_, _ = fmt.Fprintln(p.stderr, "snakepit: the backup's stored jobs are missing, since they were damaged; a store of jobs in the data directory stays as it is")
+	}
 	return p.printOffline("restored", r)
 }
 

@@ -312,6 +312,7 @@ func foreignFields() map[reflect.Type]map[string]string {
 			"set_aside":  "new path of the registry that was there; empty: there was none",
 
 			"has_jobs":         "whether the stored jobs of the backup were restored; they are paused",
+			"lacks_jobs":       "whether the backup lacks its stored jobs, since they were damaged",
 			"jobs_set_aside":   "new path of the store of jobs that was there",
 			"memory_set_aside": "new path of the checkpoints that were there",
 			"without_memory":   "sessions that had a checkpoint, and begin with an empty memory",

@@ -121,6 +121,9 @@ func (s *store) Run(ctx context.Context) {
 
 // Snapshot implements jobstore.Store. It reads on a connection of its own, so jobs go on.
 func (s *store) Snapshot(ctx context.Context, path string) error {
+	if err := s.refuseAway(); err != nil { // The copy of a damaged file may look sound.
+		return err
+	}
 	_, err := s.db.Reader.ExecContext(ctx, "VACUUM INTO ?", path)
 	return s.db.explain(err)
 }

@@ -1446,7 +1446,7 @@ type ClusterBackupResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The next bytes.
 	Data []byte `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
-	// Only in the last message, and only if any session has a checkpoint.
+	// Only in the last message, and only if any session has a checkpoint or the backup lacks the jobs.
 	Memory        *ClusterBackupMemory `protobuf:"bytes,2,opt,name=memory,proto3" json:"memory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1496,7 +1496,7 @@ func (x *ClusterBackupResponse) GetMemory() *ClusterBackupMemory {
 	return nil
 }
 
-// ClusterBackupMemory says what a backup has of the sessions' memory.
+// ClusterBackupMemory says what a backup has of the sessions' memory, and whether it lacks the stored jobs.
 type ClusterBackupMemory struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Sessions whose checkpoint is in the backup.
@@ -1504,7 +1504,10 @@ type ClusterBackupMemory struct {
 	// Sessions that have a checkpoint, which isn't in the backup.
 	Lacking uint64 `protobuf:"varint,2,opt,name=lacking,proto3" json:"lacking,omitempty"`
 	// Why, for the first ten of those, if the backup was to include them.
-	Reasons       []string `protobuf:"bytes,3,rep,name=reasons,proto3" json:"reasons,omitempty"`
+	Reasons []string `protobuf:"bytes,3,rep,name=reasons,proto3" json:"reasons,omitempty"`
+	// The store of jobs is damaged, and isn't in the backup's file. One more reason then comes first and says so,
+	// so that a client which doesn't know this field takes the backup for partial too.
+	LacksJobs     bool `protobuf:"varint,4,opt,name=lacks_jobs,json=lacksJobs,proto3" json:"lacks_jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1558,6 +1561,13 @@ func (x *ClusterBackupMemory) GetReasons() []string {
 		return x.Reasons
 	}
 	return nil
+}
+
+func (x *ClusterBackupMemory) GetLacksJobs() bool {
+	if x != nil {
+		return x.LacksJobs
+	}
+	return false
 }
 
 // ClusterBackupToBucketRequest says where a backup is to go.
@@ -2952,11 +2962,13 @@ const file_snakepit_v1_cluster_proto_rawDesc = "" +
 	"\x0ewithout_memory\x18\x02 \x01(\bR\rwithoutMemory\"e\n" +
 	"\x15ClusterBackupResponse\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x128\n" +
-	"\x06memory\x18\x02 \x01(\v2 .snakepit.v1.ClusterBackupMemoryR\x06memory\"e\n" +
+	"\x06memory\x18\x02 \x01(\v2 .snakepit.v1.ClusterBackupMemoryR\x06memory\"\x84\x01\n" +
 	"\x13ClusterBackupMemory\x12\x1a\n" +
 	"\bincluded\x18\x01 \x01(\x04R\bincluded\x12\x18\n" +
 	"\alacking\x18\x02 \x01(\x04R\alacking\x12\x18\n" +
-	"\areasons\x18\x03 \x03(\tR\areasons\"o\n" +
+	"\areasons\x18\x03 \x03(\tR\areasons\x12\x1d\n" +
+	"\n" +
+	"lacks_jobs\x18\x04 \x01(\bR\tlacksJobs\"o\n" +
 	"\x1cClusterBackupToBucketRequest\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x16\n" +
 	"\x06memory\x18\x02 \x01(\bR\x06memory\x12%\n" +

@@ -185,7 +185,8 @@ func (l *Layer) Warnings() (all []string) {
 	return append(all, l.pauses.warnings()...)
 }
 
-// Snapshot copies the store to a new file, if it's one of this host's data directory.
+// Snapshot copies the store to a new file, if it's one of this host's data directory. It fails with
+// jobstore.ErrDamaged for a damaged store.
 func (l *Layer) Snapshot(ctx context.Context, path string) (written bool, err error) {
 	if l.cfg.Store.URL != "" || !l.hasStore() {
 		return false, nil
@@ -194,11 +195,11 @@ func (l *Layer) Snapshot(ctx context.Context, path string) (written bool, err er
 	if err == nil {
 		err = store.Snapshot(ctx, path)
 	}
-	if errdefs.ReasonOf(err) != errdefs.HostUnreachable && !errors.Is(err, jobstore.ErrDamaged) {
+	if errdefs.ReasonOf(err) != errdefs.HostUnreachable {
 		return err == nil, err
 	}
 	e := errdefs.New(errdefs.Internal, "no backup is written, because %s can't be copied: %s", jobstore.File, errdefs.MessageOf(err))
-	e.Hint = "if the file is damaged, stop the host and move its folder away, or restore a backup"
+	e.Hint = "check the disk of the data directory, and back up again"
 	return false, e
 }
 

@@ -206,7 +206,7 @@ func (m *clusterServer) Backup(request *snakepitv1.ClusterBackupRequest, stream 
 		return errNothingToBackUp()
 	}
 	memory, err := m.cluster.Backup.Backup(stream.Context(), backupWriter{stream}, request)
-	if err != nil || memory.GetIncluded()+memory.GetLacking() == 0 {
+	if err != nil || (memory.GetIncluded()+memory.GetLacking() == 0 && !memory.GetLacksJobs()) {
 		return err
 	}
 	return stream.Send(&snakepitv1.ClusterBackupResponse{Memory: memory})
