@@ -88,7 +88,6 @@ type Member struct {
 	leasedSessions  int           // how many of the strict sessions need a lease
 	isPinned        bool          // it's pinned because of leasedSessions
 	frozen          bool          // it waits for a lease, and gets no calls
-	hooks           []string      // hooks of sessions that its adapter has
 	reattached      bool          // another host started it
 	adopted         bool          // it was a neighbour's worker, and is here for its sessions alone
 	surplusStay     time.Duration // not zero: it's a home without a seat, counts as adopted, and is retired after that time
@@ -104,6 +103,7 @@ type Member struct {
 	probe           *sharedProbe // the latest probe on behalf of cancelled calls; nil: there has been none
 
 	startedWorker atomic.Pointer[driver.Worker] // see started
+	hooks         atomic.Pointer[[]string]      // hooks of sessions that its adapter has
 
 	age      age    // when it's due for recycling
 	maxCalls uint64 // the number of calls at which the reconciler is woken; zero: never, or not again
@@ -125,8 +125,11 @@ func (m *Member) Pool() *Pool { return m.pool }
 // Reattached reports whether another host started the worker.
 func (m *Member) Reattached() bool { return m.reattached }
 
-// HasHook reports whether the worker's adapter has a hook of sessions.
-func (m *Member) HasHook(hook string) bool { return slices.Contains(m.hooks, hook) }
+// HasHook reports whether the worker's adapter has a hook of sessions. It takes no lock, and is false while the worker starts.
+func (m *Member) HasHook(hook string) bool {
+	hooks := m.hooks.Load()
+	return hooks != nil && slices.Contains(*hooks, hook)
+}
 
 // Hooked reports whether m is in service and its adapter has a hook.
 func (p *Pool) Hooked(m *Member, hook string) bool {
