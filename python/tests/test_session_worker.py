@@ -174,7 +174,7 @@ def test_state_is_the_hosts(lane: LaneHost) -> None:
     answer(lane, asked, {"k": [_values.encode("old"), 6]})
     asked, call = next_call(lane)
     assert (call.tool, call.parent) == ("snakepit.state.set", number)
-    changes = [{"key": "k", "value": _values.encode({"a": 1})}]
+    changes = [{"key": "k", "value": _values.encode({"a": 1}), "read": 6}]
     assert _values.decode(call.payload) == {"changes": changes}
     answer(lane, asked, 7)
     assert _values.decode(lane.end(number).payload) == ["old", {"a": 1}, 7]

@@ -48,6 +48,7 @@ var full = driver.Request{
 	Metadata: map[string]string{"traceparent": traceparent}, Caller: "me", Priority: driver.PriorityHigh,
 	Affinity: driver.AffinityStrictQueue, Concurrent: true, Availability: driver.AvailabilityLocal, Tables: true, Declared: true, OtherNodes: true,
 	Awaited: true, InPlace: true, CallID: "id", Named: true, Resumable: true, Skip: 3, ResumedTool: "near", ResumedNamed: true, RequiresInput: true,
+	Form: driver.FormJSON,
 }
 
 // door is one way into a host, with the fields of full that must arrive by it. All others must be zero.
@@ -74,7 +75,7 @@ var doors = []door{
 	{"gRPC, stream", sendStream, byWire + "Stream"},
 	{"HTTP", postAccepting("application/json"), byAllDoors + "Priority CallID Named Awaited RequiresInput"},
 	{"HTTP, events", postAccepting("text/event-stream"), byAllDoors + "Priority CallID Named Stream RequiresInput"},
-	{"MCP", sendMCP, byAllDoors + "RequiresInput"},
+	{"MCP", sendMCP, byAllDoors + "MustExist Form RequiresInput"},
 }
 
 func TestEachFieldOfARequestArrivesThroughItsDoors(t *testing.T) {
