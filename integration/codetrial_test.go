@@ -27,7 +27,7 @@ class Only(Adapter):
         return %d
 `
 
-func TestUpgradeTriesChangedPoolsAndRefusesOnlyBrokenCode(t *testing.T) {
+func TestUpgradeTriesChangedPoolsAndRefusesAFailedTrialUnlessForced(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	p.write(t, "one.py", fmt.Sprintf(exclusiveAdapter, 1))
@@ -47,9 +47,8 @@ func TestUpgradeTriesChangedPoolsAndRefusesOnlyBrokenCode(t *testing.T) {
 
 	p.write(t, "two.py", fmt.Sprintf(exclusiveAdapter, 2))
 	p.write(t, "host.yaml", "adapter: two.py\npool_size: 1\n")
-	if o := p.run(t, "upgrade"); o.code != 0 || !strings.Contains(o.stderr, "BlockingIOError") {
-		t.Fatalf("got %+v, want an upgrade with a warning", o)
-	}
+	p.wantFailure(t, "BlockingIOError", "upgrade")
+	p.must(t, "upgrade", "--force")
 	if got := p.must(t, "call", "version"); got != "2\n" {
 		t.Errorf("after a trial that the old worker's lock has failed, the answer is %s", got)
 	}

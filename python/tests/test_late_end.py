@@ -28,7 +28,7 @@ def cart(session: Store) -> Iterator[Cart]:
     items = Cart(session.state.get("cart", []))
     yield items
     if "old" in items:
-        session.state["cart"] = items
+        session.state["cart"] = list(items)
         closed.append(items)
 
 
