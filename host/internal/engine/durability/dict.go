@@ -33,6 +33,9 @@ type dict struct {
 	wantedBy atomic.Pointer[pool.Grant] // the latest call on another worker that has asked for the memory
 	parked   sync.Map                   // a set of *pool.Grant: the calls that are blocked in awaitMove
 
+	agenda *agenda
+	dueAt  atomic.Int64 // the tick under which the agenda lists the dict
+
 	askers  askers
 	changes changes
 
@@ -105,8 +108,8 @@ type failedWrite struct {
 	has    progress
 }
 
-func newDict(s Session, m *pool.Member, r checkpoint.Record) *dict {
-	d := &dict{id: s.ID(), member: m, stay: r.Stay, isLocal: s.State().Record.Local(), promisesSync: r.Sync}
+func (k *Keeper) newDict(s Session, m *pool.Member, r checkpoint.Record) *dict {
+	d := &dict{agenda: k.agenda, id: s.ID(), member: m, stay: r.Stay, isLocal: s.State().Record.Local(), promisesSync: r.Sync}
 	d.setSession(s)
 	if r.Asleep {
 		d.transition(dictSealed)
@@ -139,6 +142,7 @@ func (d *dict) noteChange(now time.Time) { d.noteChangeAfter(0, now) }
 // noteChangeAfter counts one change of the dict, and adds calls to the number of ended calls. It returns the new counts, and
 // when the change before this one was counted.
 func (d *dict) noteChangeAfter(calls uint64, now time.Time) (_ progress, previous time.Time) {
+	defer d.agenda.makeDue(d)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	previous = d.lastChangeAt
@@ -340,6 +344,13 @@ func (d *dict) isPostponed(now time.Time) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return now.Before(d.notBefore)
+}
+
+// isSettled reports whether the dict waits for no checkpoint, no retry of a job, and no move to a node with room.
+func (d *dict) isSettled(now time.Time) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.changedAt.IsZero() && !now.Before(d.notBefore) && d.storage == storedHere
 }
 
 // keysLeftOut lists the keys that are missing from the last checkpoint because they couldn't be pickled.

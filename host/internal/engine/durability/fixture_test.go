@@ -32,6 +32,7 @@ type rig struct {
 	*testing.T
 	*durability.Keeper
 
+	registry registry.Registry
 	records  checkpoint.Registry
 	launcher *drivertest.Launcher
 	store    store
@@ -50,7 +51,7 @@ func inBubble(t *testing.T, settings checkpoint.Settings, test func(r *rig)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r := &rig{T: t, records: registry.Memories(), launcher: &drivertest.Launcher{}}
+		r := &rig{T: t, registry: registry, records: registry.Memories(), launcher: &drivertest.Launcher{}}
 		r.session = &session{record: record, pool: p, turn: make(chan struct{}, 1)}
 		r.Keeper = durability.New(durability.Config{Sessions: r.session, Registry: registry, Store: &r.store, Lifetime: life, Log: log, Member: p.Member})
 
@@ -152,6 +153,8 @@ type session struct {
 	grant    atomic.Pointer[pool.Grant]
 	memoryAt atomic.Pointer[pool.Member]
 	usedAt   atomic.Int64
+	hasLeft  atomic.Bool
+	uses     atomic.Int64 // counts the calls of Use
 
 	mu        sync.Mutex // guards saveError
 	saveError error      // of the save hook
@@ -159,13 +162,17 @@ type session struct {
 
 func (s *session) ID() driver.SessionID       { return s.record.ID }
 func (s *session) Pool() *pool.Pool           { return s.pool }
-func (s *session) State() durability.State    { return durability.State{Record: s.record, IsOpen: true} }
 func (*session) Owner() string                { return "" }
 func (*session) Saved() []byte                { return nil }
 func (s *session) SetMemoryAt(m *pool.Member) { s.memoryAt.Store(m) }
 func (s *session) PassUnused()                { <-s.turn }
 
+func (s *session) State() durability.State {
+	return durability.State{Record: s.record, IsOpen: !s.hasLeft.Load()}
+}
+
 func (s *session) Use(time.Time) driver.SessionUse {
+	s.uses.Add(1)
 	return driver.SessionUse{UsedAt: time.Unix(0, s.usedAt.Load()), Running: len(s.Grants())}
 }
 
@@ -193,7 +200,13 @@ func (s *session) TakeIfFree() bool {
 	}
 }
 
-func (s *session) Find(driver.SessionID) durability.Session                { return s }
+func (s *session) Find(driver.SessionID) durability.Session {
+	if s.hasLeft.Load() {
+		return nil
+	}
+	return s
+}
+
 func (*session) IsLocal(context.Context, driver.SessionID) bool            { return false }
 func (*session) ShareTurn() func()                                         { return func() {} }
 func (*session) Owns(driver.Session) error                                 { return nil }
@@ -251,7 +264,8 @@ func (answered) Recv(context.Context) (driver.Message, error) { return driver.Me
 type store struct {
 	checkpoint.Store // nil: no test sends a checkpoint to another node
 
-	isFull atomic.Bool
+	isFull   atomic.Bool
+	isEnding atomic.Bool
 }
 
 func (s *store) Receive(ctx context.Context, u checkpoint.Upload) (checkpoint.Stored, error) {
@@ -268,5 +282,5 @@ func (*store) Replicate(context.Context, checkpoint.Hash, checkpoint.Row) ([]str
 func (*store) Offer(checkpoint.Row) (checkpoint.Ticket, error) { return checkpoint.Ticket{}, nil }
 func (*store) Has(checkpoint.Hash) bool                        { return true }
 func (*store) Room() (used, limit int64)                       { return 0, 0 }
-func (*store) IsMajorityEnding() bool                          { return false }
+func (s *store) IsMajorityEnding() bool                        { return s.isEnding.Load() }
 func (*store) Prepare()                                        {}

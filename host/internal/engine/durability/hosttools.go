@@ -174,7 +174,7 @@ func (m *memory) rowFor(o opening) (checkpoint.Row, error) {
 	}
 	row.Epoch = at.Record.Epoch
 	if d := m.dict.Load(); d != nil && d.stay != row.Stay {
-		m.dict.Store(nil)
+		m.clearDict()
 		m.dropLater(d)
 	}
 	m.inherit(o.session, row)
@@ -254,7 +254,7 @@ func (m *memory) hold(ctx context.Context, o opening) error {
 	isKept := row.Exists() && row.Stay == o.Stay && row.Worker == member.ID()
 	switch {
 	case isKept && d == nil: // An earlier Hold returned an error, but its write succeeded.
-		d = newDict(o.session, member, row.Record)
+		d = m.keeper.newDict(o.session, member, row.Record)
 		d.markInherited()
 		m.setDict(d)
 		return m.unseal(ctx, d, row)
@@ -314,7 +314,7 @@ func (m *memory) wake(ctx context.Context, o opening, row checkpoint.Row) error 
 	if row.Sync && !next.Sync {
 		m.keeper.warnOfAsync(member.Pool().Name(), m.id)
 	}
-	d := newDict(o.session, member, next)
+	d := m.keeper.newDict(o.session, member, next)
 	if !row.Manifest.IsZero() {
 		d.changes.startFrom(o.Serial, false)
 	}

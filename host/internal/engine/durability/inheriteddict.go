@@ -18,7 +18,7 @@ func (m *memory) inherit(s Session, row checkpoint.Row) {
 	if member == nil || !member.Reattached() {
 		return
 	}
-	d := newDict(s, member, row.Record)
+	d := m.keeper.newDict(s, member, row.Record)
 	d.noteFirstHook(hookUncounted)
 	if !row.Asleep {
 		d.markInherited()

@@ -33,6 +33,7 @@ type workerJobs struct {
 	hooked      *semaphore.Weighted // each session that runs hooks in order to sleep holds one unit
 	large       atomic.Int32        // the number of running checkpoints above largeSize
 	isLooking   atomic.Bool         // a goroutine is running lookAt to start the worker's due jobs
+	config      *pool.Config        // the pool's settings at the last lookAt; only the goroutine that has set isLooking uses it
 	isRelieving atomic.Bool         // a goroutine is putting sessions to sleep, since the worker is near max_memory
 }
 

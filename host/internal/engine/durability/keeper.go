@@ -17,7 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/sleep"
 )
 
-// lookEvery is how often Run checks the sessions that are awake for work that is due.
+// lookEvery is how often Run starts the work that is due for the sessions that are awake.
 const lookEvery = 250 * time.Millisecond
 
 // Config is what a Keeper needs of its host.
@@ -53,10 +53,11 @@ type Keeper struct {
 
 	store    checkpoint.Store // nil if the host has no checkpoint store
 	memories sync.Map         // SessionID to *memory
-	woken    chan struct{}    // capacity 1; wake sends on it to make Run resume its checks
-	workers  sync.Map         // *pool.Member to *workerJobs
-	offers   sync.Map         // a set of offer: the dicts that workers were told to load, and haven't confirmed
-	doubts   sync.Map         // doubtKey to *Doubt, for the Doubts that aren't settled
+	agenda   *agenda
+	woken    chan struct{} // capacity 1; wake sends on it to make Run resume its checks
+	workers  sync.Map      // *pool.Member to *workerJobs
+	offers   sync.Map      // a set of offer: the dicts that workers were told to load, and haven't confirmed
+	doubts   sync.Map      // doubtKey to *Doubt, for the Doubts that aren't settled
 	count    counters
 	patches  patchUse
 
@@ -77,7 +78,7 @@ func New(cfg Config) *Keeper {
 	k := &Keeper{
 		sessions: cfg.Sessions, registry: cfg.Registry, records: cfg.Registry.Memories(), lifetime: cfg.Lifetime, log: cfg.Log, store: cfg.Store,
 		member: cfg.Member, lacksMemory: cfg.LacksMemory, closeHookWait: cfg.CloseHookWait, maxSessions: cfg.MaxSessions,
-		sharePerToken: cfg.SharePerToken, woken: make(chan struct{}, 1),
+		sharePerToken: cfg.SharePerToken, agenda: newAgenda(), woken: make(chan struct{}, 1),
 	}
 	k.byOwner.Scan = k.countBytes
 	k.life, k.end = context.WithCancel(context.Background())
@@ -102,10 +103,10 @@ func (k *Keeper) Run(ctx context.Context) {
 		}
 		k.store.Prepare()
 		for sleep.For(ctx, lookEvery) {
-			awake := k.dicts()
-			k.look(ctx, awake)
+			members := k.agenda.members()
+			k.look(ctx, members)
 			k.foldIfDue(ctx)
-			if hasOffers := k.dropUnclaimed(ctx); !hasOffers && len(awake) == 0 && !k.patches.areMany() {
+			if hasOffers := k.dropUnclaimed(ctx); !hasOffers && len(members) == 0 && !k.patches.areMany() {
 				break
 			}
 		}
@@ -133,11 +134,20 @@ func (k *Keeper) Adopt(s Session) checkpoint.Record {
 	}
 	if d := k.dictOf(s.ID()); d != nil && d.stay == row.Stay {
 		d.setSession(s)
+		k.agenda.makeDue(d)
 	} else if m := k.tryLock(s.ID()); m != nil {
 		m.inherit(s, row)
 		m.unlock()
 	}
 	return row.Record
+}
+
+// NoteLeft tells the Keeper that a session's State is no longer open, so that the session's dict is dropped in time. It
+// doesn't block, and calls no method of a Session.
+func (k *Keeper) NoteLeft(id driver.SessionID) {
+	if d := k.dictOf(id); d != nil {
+		k.agenda.makeDue(d)
+	}
 }
 
 // IsAwake reports whether a worker of this host has a session's dict.

@@ -14,6 +14,17 @@ func (k *Keeper) lingers(d *dict) bool {
 	return d.isPartial.Load() && d.settings().KeepPartial && !k.isHurried.Load()
 }
 
+// mayLinger lists the dicts that concern evictLingering: those of pools that keep partial dicts, or have a worker for each
+// session.
+func (k *Keeper) mayLinger(members []*pool.Member) (dicts []*dict) {
+	for _, member := range members {
+		if config := member.Pool().Config(); config.Memory.KeepPartial || config.Settings.PerSession {
+			dicts = append(dicts, k.agenda.dictsOf(member)...)
+		}
+	}
+	return dicts
+}
+
 // evictLingering puts lingering sessions (see lingers) to sleep when their workers or their RAM are needed, the longest
 // idle first. It evicts as many sessions as each pool needs to have room for a new session's worker. While the machine is
 // short of memory, it also evicts one session at a time. It doesn't block.

@@ -71,8 +71,11 @@ func (k *Keeper) lockDict(ctx context.Context, d *dict) (*memory, error) {
 	return m, err
 }
 
+// unlock releases the session's lock. Its holder may have changed the dict, so Run looks at the dict again.
 func (m *memory) unlock() {
-	if m.dict.Load() == nil {
+	if d := m.dict.Load(); d != nil {
+		m.keeper.agenda.makeDue(d)
+	} else {
 		m.isRemoved = true
 		m.keeper.memories.Delete(m.id)
 	}
@@ -81,8 +84,18 @@ func (m *memory) unlock() {
 
 // setDict records that a worker has the session's dict.
 func (m *memory) setDict(d *dict) {
-	m.dict.Store(d)
+	if old := m.dict.Swap(d); old != nil {
+		m.keeper.agenda.remove(old)
+	}
+	m.keeper.agenda.add(d)
 	m.keeper.wake()
+}
+
+// clearDict records that no worker of this host has the session's dict.
+func (m *memory) clearDict() {
+	if d := m.dict.Swap(nil); d != nil {
+		m.keeper.agenda.remove(d)
+	}
 }
 
 // row reads the session's record from the registry. It fails unless the record still names the dict d, and this node may

@@ -147,7 +147,7 @@ func (m *memory) unload(ctx context.Context, d *dict) error {
 	if err := m.seal(ctx, d, leavesWorker); err != nil {
 		return err
 	}
-	m.dict.Store(nil)
+	m.clearDict()
 	d.drop(ctx)
 	return nil
 }
@@ -243,6 +243,6 @@ func (m *memory) recordLoss(ctx context.Context, d *dict) error {
 	if lost.calls > 0 {
 		m.keeper.log.Error("a session has lost calls with its worker, and goes on from its last checkpoint", "session", m.id, "worker", d.member.ID(), "calls", lost.calls)
 	}
-	m.dict.Store(nil)
+	m.clearDict()
 	return nil
 }

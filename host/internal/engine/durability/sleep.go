@@ -109,7 +109,7 @@ func (k *Keeper) saveWithTurnKept(ctx context.Context, d *dict) error {
 }
 
 // relieve puts a worker's longest idle sessions to sleep if the worker's RSS is near max_memory. It doesn't block.
-func (k *Keeper) relieve(ctx context.Context, member *pool.Member, dicts []*dict) {
+func (k *Keeper) relieve(ctx context.Context, member *pool.Member) {
 	limit := float64(member.Pool().Config().Recycle.MaxMemory)
 	if limit <= 0 {
 		return
@@ -128,6 +128,7 @@ func (k *Keeper) relieve(ctx context.Context, member *pool.Member, dicts []*dict
 	}
 	k.lifetime.Go(func() {
 		defer isRelieving.Store(false)
+		dicts := k.agenda.dictsOf(member)
 		guess := used / float64(len(dicts))
 		_ = forEach(k.longestIdle(dicts, used-wellBelow*limit, guess), func(d *dict) error {
 			d.runAlone(ctx, k.sleep)

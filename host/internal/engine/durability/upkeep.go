@@ -22,42 +22,69 @@ const (
 	checkEvery = 10 * time.Second
 )
 
-// look starts the background jobs that are due for the given dicts. It doesn't block.
-func (k *Keeper) look(ctx context.Context, awake []*dict) {
-	k.isHurried.Store(len(awake) > 0 && k.store.IsMajorityEnding())
-	k.evictLingering(ctx, awake)
-	byWorker := map[*pool.Member][]*dict{}
-	for _, d := range awake {
-		byWorker[d.member] = append(byWorker[d.member], d)
-	}
-	for member, dicts := range byWorker {
-		k.relieve(ctx, member, dicts)
-		if isLooking := &k.jobsOf(member).isLooking; !isLooking.Swap(true) {
+// look starts the background jobs that are due for the dicts of the given workers. It doesn't block.
+func (k *Keeper) look(ctx context.Context, members []*pool.Member) {
+	k.isHurried.Store(len(members) > 0 && k.store.IsMajorityEnding())
+	k.evictLingering(ctx, k.mayLinger(members))
+	hasDicts := make(map[*pool.Member]bool, len(members))
+	for _, member := range members {
+		hasDicts[member] = true
+		k.relieve(ctx, member)
+		if jobs := k.jobsOf(member); !jobs.isLooking.Swap(true) {
 			k.lifetime.Go(func() {
-				defer isLooking.Store(false)
-				k.lookAt(ctx, member, dicts)
+				defer jobs.isLooking.Store(false)
+				k.lookAt(ctx, member, jobs)
 			})
 		}
 	}
 	k.workers.Range(func(key, _ any) bool {
-		if member, _ := key.(*pool.Member); byWorker[member] == nil {
+		if member, _ := key.(*pool.Member); !hasDicts[member] {
 			k.workers.Delete(member)
 		}
 		return true
 	})
 }
 
-func (k *Keeper) lookAt(ctx context.Context, member *pool.Member, dicts []*dict) {
-	isDead := poolset.WorkerHasEnded(member)
-	for _, d := range dicts {
+// lookAt starts the jobs of those of a worker's dicts that are due. The worker's end, new settings and a hurry make all due.
+func (k *Keeper) lookAt(ctx context.Context, member *pool.Member, jobs *workerJobs) {
+	isDead, config := poolset.WorkerHasEnded(member), member.Pool().Config()
+	if isDead || config != jobs.config || k.isHurried.Load() {
+		for _, d := range k.agenda.dictsOf(member) {
+			k.agenda.makeDue(d)
+		}
+	}
+	jobs.config = config
+	for _, d := range k.agenda.take(member, time.Now()) {
 		k.confirmAttached(ctx, d)
-		if work := k.jobFor(d, time.Now(), isDead); work != nil {
+		now := time.Now()
+		if work := k.jobFor(d, now, isDead); work != nil {
+			k.agenda.makeDue(d)
 			k.runJob(ctx, d, work)
+		} else {
+			k.agenda.plan(d, d.nextLook(now))
 		}
 	}
 }
 
-// jobFor returns the job that is due for a dict, or nil. isDead says that the dict's worker has ended.
+// nextLook returns the earliest time at which jobFor can find a job, if it has found none at now and no event makes the
+// dict due. Only an idle session whose dict is settled waits beyond the next look.
+func (d *dict) nextLook(now time.Time) time.Time {
+	s := d.session()
+	use := s.Use(now)
+	if !s.State().IsOpen || use.Running+use.Waiting > 0 || !d.isSettled(now) {
+		return now
+	}
+	next := d.checkedAt.Add(checkEvery)
+	for _, idle := range []time.Duration{sealAfter, d.settings().SleepAfter} {
+		if at := use.UsedAt.Add(idle); at.After(now) && at.Before(next) {
+			next = at
+		}
+	}
+	return next
+}
+
+// jobFor returns the job that is due for a dict, or nil. isDead says that the dict's worker has ended. Each time that
+// jobFor waits for must be known to nextLook.
 func (k *Keeper) jobFor(d *dict, now time.Time, isDead bool) job {
 	s, settings := d.session(), d.settings()
 	at := s.State()
@@ -175,7 +202,7 @@ func (k *Keeper) forget(ctx context.Context, d *dict) {
 	}
 	isBack := d.session().State().IsOpen
 	if !isBack {
-		m.dict.Store(nil)
+		m.clearDict()
 	}
 	m.unlock()
 	if !isBack {

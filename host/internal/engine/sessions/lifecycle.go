@@ -104,6 +104,7 @@ func NewLifecycle(cfg Config, life *lifetime.Lifetime) *Lifecycle {
 	})
 	l.rest = l.giveUpWorker
 	l.engine.Memory = func(s *Entry) checkpoint.Record { return l.Memory.Adopt(s.Durable()) }
+	l.engine.Left = l.Memory.NoteLeft
 	l.shares = newShares(l.registry.Memories(), cfg.MaxSessions)
 	l.ended = &endedStates{states: l.registry}
 	return l

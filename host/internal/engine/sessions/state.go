@@ -147,7 +147,11 @@ func (s state) after(e event) (next state, isLegal bool) {
 
 // transition applies an event, and reports whether it was legal. If not, nothing changes. The session's mutex is held.
 func (s *Entry) transition(e event) (isLegal bool) {
+	wasOpen := s.phase == phaseOpen
 	s.state, isLegal = s.after(e)
+	if wasOpen && s.phase != phaseOpen && s.table.engine.Left != nil {
+		s.table.engine.Left(s.id)
+	}
 	return isLegal
 }
 

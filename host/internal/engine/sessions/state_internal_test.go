@@ -3,6 +3,8 @@ package sessions
 import (
 	"slices"
 	"testing"
+
+	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
 func TestIllegalChangesOfASessionChangeNothing(t *testing.T) {
@@ -26,7 +28,7 @@ func TestIllegalChangesOfASessionChangeNothing(t *testing.T) {
 		"moved":         {[]event{eventNewHome, eventDisowned}, outOfUse},
 		"closed":        {[]event{eventNewHome, eventClosed}, append([]event{eventClosed}, outOfUse...)},
 	} {
-		var s Entry
+		s := Entry{table: &Table{}}
 		for _, e := range c.history {
 			if !s.transition(e) {
 				t.Fatalf("%s: event %d of its history is illegal", name, e)
@@ -37,6 +39,20 @@ func TestIllegalChangesOfASessionChangeNothing(t *testing.T) {
 			if next, isLegal := s.after(e); isLegal != want || (!isLegal && next != s.state) {
 				t.Errorf("%s, event %d: legal is %t, and %+v follows", name, e, isLegal, next)
 			}
+		}
+	}
+}
+
+func TestEngineIsToldOnceThatASessionIsNoLongerOpen(t *testing.T) {
+	t.Parallel()
+	for _, end := range []event{eventExpired, eventDisowned, eventClosed} {
+		told := 0
+		s := Entry{table: &Table{engine: Engine{Left: func(driver.SessionID) { told++ }}}}
+		s.transition(eventNewHome)
+		s.transition(end)
+		s.transition(end)
+		if told != 1 {
+			t.Errorf("after event %d the engine was told %d times", end, told)
 		}
 	}
 }

@@ -92,6 +92,8 @@ type Engine struct {
 	Background func(func()) bool
 	// Memory returns the checkpoint record of a session's memory. Entry.adopt calls it. It doesn't block, and may be nil.
 	Memory func(s *Entry) checkpoint.Record
+	// Left is told that a session is no longer open. It runs under the session's mutex, doesn't block, and may be nil.
+	Left func(id driver.SessionID)
 }
 
 // New returns an empty table for at most limit sessions. saved is the most bytes that another node may send ahead for one
