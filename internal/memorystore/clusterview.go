@@ -95,6 +95,11 @@ func (v clusterView) repairs(row *checkpoint.Row) bool {
 	return i >= 0 && v.members[i].ID == v.self
 }
 
+// hasNodeInGrace reports whether a node is down, and its copies still count.
+func (v clusterView) hasNodeInGrace() bool {
+	return slices.ContainsFunc(v.members, func(m Member) bool { return m.State == Down && !v.isAbsent[m.ID] })
+}
+
 // alive counts the members that aren't down.
 func (v clusterView) alive() int { return len(v.live(idsOf(v.members))) }
 

@@ -16,8 +16,10 @@ import (
 const (
 	// collectPause is the least time between two regular collections.
 	collectPause = time.Second
-	// collectEvery is the most time between two collections while the store has files.
+	// collectEvery is the most time between two collections while the store has files, unless scanRest is longer.
 	collectEvery = 3 * time.Second
+	// growthPerCheckpoint is how many new bytes, for each checkpoint in the store, end the collector's scanRest.
+	growthPerCheckpoint = 1 << 10
 	// consistentWait bounds a collection's wait for a majority.
 	consistentWait = 2 * time.Second
 	// roomPoll is how often a write that waits for a collection looks for room.
@@ -55,7 +57,7 @@ func (s *Store) keepCollecting(ctx context.Context) {
 	close(s.loaded)
 	for {
 		trouble(ctx, s.collect(ctx))
-		if !sleep.For(ctx, collectPause) || !s.awaitChange(ctx) {
+		if !s.restCollector(ctx) || !s.awaitChange(ctx) {
 			break
 		}
 		unread(ctx, s.load(ctx))
@@ -83,6 +85,19 @@ func (s *Store) awaitOpen(ctx context.Context) bool {
 			return false
 		}
 	}
+}
+
+// restCollector follows a collection, and reports whether ctx has lasted. Growth ends the rest early, so that many idle
+// sessions don't let the garbage of a busy session pile up.
+func (s *Store) restCollector(ctx context.Context) bool {
+	was := s.index.usage()
+	until := time.Now().Add(scanRest(was.Checkpoints))
+	for sleep.For(ctx, collectPause) {
+		if !time.Now().Before(until) || s.index.usage().Bytes-was.Bytes >= int64(was.Checkpoints)*growthPerCheckpoint {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitChange waits until a collection may find something, and reports whether ctx has lasted. An empty

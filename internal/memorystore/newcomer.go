@@ -26,17 +26,22 @@ const (
 	stallAfter = 3 * absenceGrace
 	// transferWait bounds the wait for the copies that are under way when the repair seems to have stalled.
 	transferWait = 30 * time.Minute
-	// settlePause is the time between two looks at the repair's progress.
+	// settlePause is the least time between two looks at the repair's progress.
 	settlePause = time.Second
 )
 
 // CheckRepaired fails with checkpoint.ErrRepairing while this node is a newcomer, and checkpoints lack copies. It's true
-// to the cluster once this node's registry has caught up. It doesn't block.
+// to the cluster once this node's registry has caught up. While many sessions are left, it repeats the last count of
+// awaitRepair, so that frequent probes don't keep the node counting. It doesn't block.
 func (s *Store) CheckRepaired() error {
 	if !s.isNewcomer.Load() {
 		return nil
 	}
-	if left := s.unrepaired(); left > 0 {
+	left := int(s.leftToRepair.Load())
+	if left <= manySessions {
+		left = s.unrepaired()
+	}
+	if left > 0 {
 		return fmt.Errorf("%w: %d to go", checkpoint.ErrRepairing, left)
 	}
 	return nil
@@ -70,7 +75,7 @@ func (s *Store) awaitRepair(ctx context.Context) int {
 	fewest, progressAt := math.MaxInt, time.Now()
 	fewestAlive := math.MaxInt
 	remember := sync.OnceFunc(s.rememberNewcomer)
-	for ; ctx.Err() == nil; sleep.For(ctx, settlePause) {
+	for ; ctx.Err() == nil; sleep.For(ctx, max(settlePause, scanRest(int(s.leftToRepair.Load())))) {
 		isOverdue := time.Since(progressAt) >= stallAfter
 		if isOverdue {
 			s.awaitTransfers(ctx) // One large checkpoint can take longer than stallAfter.
@@ -79,8 +84,12 @@ func (s *Store) awaitRepair(ctx context.Context) int {
 			progressAt = time.Now() // Without a majority the node isn't ready anyway.
 			continue
 		}
-		s.greet(ctx)
 		left := s.unrepaired()
+		if left > 0 {
+			s.greet(ctx)
+			left = s.unrepaired()
+		}
+		s.leftToRepair.Store(int64(left))
 		if alive := s.view().alive(); alive < fewestAlive { // The loss of a further node begins the count anew.
 			fewestAlive, fewest = alive, math.MaxInt
 		}
@@ -124,11 +133,8 @@ func (s *Store) mayBeReplaced(m Member) bool {
 	return (m.State == Stopping && !m.IsPausing) || (!hasAnswered && m.ID != s.peers.ID())
 }
 
-// greet finds out which nodes answer, if that matters.
+// greet finds out which nodes answer.
 func (s *Store) greet(ctx context.Context) {
-	if s.unrepaired() == 0 {
-		return
-	}
 	ctx, cancel := context.WithTimeout(ctx, checkWait)
 	defer cancel()
 	var dialling sync.WaitGroup

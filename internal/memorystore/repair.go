@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	// repairPause is the time between two rounds.
+	// repairPause is the least time between two rounds.
 	repairPause = 2 * time.Second
-	// roundLength is the time after which a round begins no further work, so that the next sees the news.
+	// roundLength is the time after which a round begins no further work, so that the next sees the news. While the
+	// members stay as they are, a round may go on for its scanRest.
 	roundLength = 5 * time.Second
 	// repairWorkers is how many checkpoints are checked or copied at a time.
 	repairWorkers = 4
@@ -41,6 +42,9 @@ type repair struct {
 
 	nodes  map[string]nodeHistory
 	visits map[hash]*visit
+
+	members   []Member  // as the last round has seen them
+	restUntil time.Time // no round begins earlier, unless the members change
 }
 
 type nodeHistory struct {
@@ -62,7 +66,9 @@ func newRepair(s *Store) *repair { return &repair{s: s, visiting: make(slots, 1)
 func (r *repair) run(ctx context.Context) {
 	surplusDue := time.Now().Add(surplusEvery)
 	for sleep.For(ctx, repairPause) {
-		r.round(ctx, time.Now())
+		if now := time.Now(); !now.Before(r.restUntil) || r.haveMembersChanged() {
+			r.round(ctx, now)
+		}
 		if time.Now().After(surplusDue) {
 			r.s.removeSurplus(ctx)
 			surplusDue = time.Now().Add(surplusEvery)
@@ -72,25 +78,50 @@ func (r *repair) run(ctx context.Context) {
 
 // round visits the checkpoints that lack a copy, and then those whose check is due.
 func (r *repair) round(ctx context.Context, now time.Time) {
-	rows := r.s.cfg.Registry.Rows()
+	var rows []checkpoint.Row
+	if len(r.s.peers.Members()) >= 2 {
+		rows = r.s.cfg.Registry.Rows()
+	}
 	view := r.observe(now)
-	groups := groupRows(rows, view.repairs)
+	groups, rest := groupRows(rows, view.repairs), scanRest(len(rows))
 	if len(view.members) < 2 {
 		groups = nil
 	}
+	if view.hasNodeInGrace() { // The end of a grace changes no member.
+		rest = 0
+	}
 	due := r.schedule(groups, view, now)
 	r.publish(groups, view)
-	if len(due) == 0 || r.visiting.take(ctx) != nil {
-		return
+	if len(due) > 0 && r.visiting.take(ctx) == nil {
+		r.visitAll(ctx, due, view, now, rest)
+		r.publish(groups, view)
+		r.visiting.release()
 	}
-	defer r.visiting.release()
+	r.restUntil = now
+	if !r.isAnyFailing() {
+		r.restUntil = now.Add(rest)
+	}
+}
+
+// visitAll visits groups for roundLength, or for the longer time rest while the members stay as they are.
+func (r *repair) visitAll(ctx context.Context, due []group, view clusterView, now time.Time, rest time.Duration) {
 	began := time.Now()
 	inParallel(ctx, due, func(g group) {
-		if time.Since(began) < roundLength {
+		if took := time.Since(began); took < roundLength || (took < rest && !r.haveMembersChanged()) {
 			r.visit(ctx, g, view, now)
 		}
 	})
-	r.publish(groups, view)
+}
+
+func (r *repair) haveMembersChanged() bool { return !slices.Equal(r.members, r.s.peers.Members()) }
+
+func (r *repair) isAnyFailing() bool {
+	for _, v := range r.visits {
+		if !v.failingSince.IsZero() {
+			return true
+		}
+	}
+	return false
 }
 
 // observe notes which nodes are down. A node that has started again may have lost its disk, so all
@@ -114,7 +145,7 @@ func (r *repair) observe(now time.Time) clusterView {
 		}
 		nodes[m.ID] = next
 	}
-	r.nodes = nodes
+	r.nodes, r.members = nodes, view.members
 	return view
 }
 

@@ -53,8 +53,9 @@ type Store struct {
 	unreplicated  atomic.Int64
 	damagedChunks atomic.Uint64
 	lastCensus    atomic.Pointer[census]
-	greeted       sync.Map    // the set of the ids of the nodes that have answered this newcomer
-	isNewcomer    atomic.Bool // see newcomer.go
+	greeted       sync.Map     // the set of the ids of the nodes that have answered this newcomer
+	isNewcomer    atomic.Bool  // see newcomer.go
+	leftToRepair  atomic.Int64 // what awaitRepair has counted last
 }
 
 var _ checkpoint.Store = (*Store)(nil)
