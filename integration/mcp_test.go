@@ -153,32 +153,35 @@ func TestOneMCPSessionNameServesSeveralPoolsUntilItIsClosed(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	d, visit := twoPools(t)
-	ann, bob, cleo := d.token(t, "ann"), d.token(t, "bob"), d.token(t, "cleo")
-	newName := func() string { return regexp.MustCompile(`mcp-\w+`).FindString(visit(cleo, "a", "new", "")) }
-	me, fresh := newName(), newName() // A name means another session for each token.
-	want := func(token, pool, key, count string) {
+	ann, bob := d.token(t, "ann"), d.token(t, "bob")
+	begin := func(token, pool string) string {
+		return regexp.MustCompile(`mcp-\w+`).FindString(visit(token, pool, "new", ""))
+	}
+	anns, bobs := begin(ann, "a"), begin(bob, "b")
+	want := func(token, name, pool, key, answer string) {
 		t.Helper()
-		if got := visit(token, pool, me, key); got != count {
-			t.Errorf("pool %s with the key %q gives %s, want %s", pool, key, got, count)
+		if got, _, _ := strings.Cut(visit(token, pool, name, key), ":"); got != answer {
+			t.Errorf("pool %s with the key %q gives %s, want %s", pool, key, got, answer)
 		}
 	}
-	want(ann, "a", "", "1")
-	want(ann, "b", "k", "1")
-	want(ann, "b", "k", "1")
-	want(ann, "b", "", "2")
-	want(bob, "b", "", "1")
-	want(bob, "a", "", "1")
-	d.want(t, ann, "POST /v1/pools/a/tools/visit", "Snakepit-Session: "+me, "200 application/json 2")
-	d.want(t, ann, "DELETE /v1/sessions/"+me, "", "20")
-	if listed := d.must(t, "sessions"); strings.Contains(listed, "ann/") || !strings.Contains(listed, "bob/"+me+"@mcp:a") {
+	want(ann, anns, "b", "k", "1")
+	want(ann, anns, "b", "k", "1")
+	want(ann, anns, "b", "", "2")
+	want(bob, anns, "b", "", "session_not_found") // A name means another session for each token.
+	want(bob, bobs, "a", "", "1")
+	d.want(t, ann, "POST /v1/pools/a/tools/visit", "Snakepit-Session: "+anns, "200 application/json 2")
+	d.want(t, ann, "DELETE /v1/sessions/"+anns, "", "20")
+	if listed := d.must(t, "sessions"); strings.Contains(listed, "ann/") || !strings.Contains(listed, "bob/"+bobs+"@mcp:a") {
 		t.Errorf("after ann's close there are:\n%s", listed)
 	}
-	want(ann, "b", "", "1")
+	want(ann, anns, "a", "", "session_not_found")
+	want(ann, anns, "b", "", "session_not_found")
 
+	fresh := begin(ann, "a")
 	var atOnce sync.WaitGroup
-	for _, pool := range []string{"a", "b"} {
+	for pool, counts := range map[string]string{"a": "23", "b": "12"} {
 		atOnce.Go(func() {
-			if got := visit(ann, pool, fresh, "") + visit(ann, pool, fresh, ""); got != "12" {
+			if got := visit(ann, pool, fresh, "") + visit(ann, pool, fresh, ""); got != counts {
 				t.Errorf("pool %s counts %s", pool, got)
 			}
 		})
