@@ -54,10 +54,10 @@ func restoreBesideCalls(t *testing.T, p *place, owner, asked string) {
 			t.Errorf("restore %v: %q, want %q", args, got, want)
 		}
 	}
-	want := func(session string, inMemory int, state ...string) {
+	want := func(session string, isRestored bool, words ...string) {
 		t.Helper()
-		if got := p.on(t, asked, session, "read"); !slices.Equal(got.State, state) || len(got.Memory) != inMemory || got.Restored != (inMemory == 0) {
-			t.Errorf("session %s: %+v, want the state %v and %d words in memory", session, got, state, inMemory)
+		if got := p.on(t, asked, session, "read"); !slices.Equal(got.State, words) || !slices.Equal(got.Memory, words) || got.Restored != isRestored {
+			t.Errorf("session %s: %+v, want the words %v in the state and from the hooks, and restored: %t", session, got, words, isRestored)
 		}
 	}
 	for _, session := range []string{"closed", "changed"} {
@@ -69,11 +69,11 @@ func restoreBesideCalls(t *testing.T, p *place, owner, asked string) {
 	p.on(t, owner, "later", "note", "word=c")
 
 	restore("restored sessions=1 kept=1")
-	want("closed", 0, "a")
-	want("changed", 2, "a", "b")
+	want("closed", true, "a")
+	want("changed", false, "a", "b")
 	restore("restored sessions=1 kept=0", "changed", "--replace")
-	want("changed", 0, "a")
-	want("later", 1, "c")
+	want("changed", true, "a")
+	want("later", false, "c")
 
 	ticks, ticking := filepath.Join(p.dir, "ticks"), make(chan outcome, 1)
 	go func() { ticking <- p.run(t, "call", "--host", owner, "--session", "changed", "tick", "path="+ticks) }()

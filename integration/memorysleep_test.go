@@ -50,7 +50,7 @@ func TestWhatTheSaveHookGivesSleepsWithItsSession(t *testing.T) {
 	if err := snakepit.CopySession(t.Context(), c, "ann", "copy"); err != nil {
 		t.Fatal(err)
 	}
-	want("copy", -99)
+	want("copy", 3)
 	want("ann", 3)
 
 	if err := c.Call(t.Context(), "count", nil, nil, snakepit.Session("unsavable")); err != nil {
