@@ -554,6 +554,9 @@ func (r *rig) database() (db *sql.DB, prefix string) {
 		r.t.Fatal(err)
 	}
 	r.t.Cleanup(func() { _ = db.Close() })
+	if r.server != nil {
+		db.SetMaxIdleConns(0) // A test may ask for more handles than the server has connections.
+	}
 	return db, prefix
 }
 
