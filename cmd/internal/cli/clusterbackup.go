@@ -139,7 +139,8 @@ func (b *backupRun) reportLacking(stderr io.Writer) error {
 		lacks, reasons = append(lacks, "the stored jobs ("+reasons[0]+")"), reasons[1:]
 		cures = append(cures, "keep an older backup for the jobs")
 	}
-	if lacking := b.memory.GetLacking(); len(reasons) > 0 {
+	lacking := b.memory.GetLacking()
+	if len(reasons) > 0 {
 		lacks = append(lacks, fmt.Sprintf("the memory of %d of %d sessions: %s", lacking, lacking+b.memory.GetIncluded(), strings.Join(reasons, "; ")))
 		cures = append(cures, "back up again when the nodes or disks of those sessions are back, or close the sessions")
 	} else if lacking > 0 {
