@@ -77,7 +77,7 @@ func TestOnlyAWholeBackupInTheBucketIsRestoredUnasked(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	s := newSite(t)
-	store := s.startS3("--dir-cache-time=0s") // It sees what the test does to its files.
+	store := s.startS3("--dir-cache-time=5ms") // It sees what the test does to its files. With 0s, rclone spins and hardly answers.
 	h := s.memoryHost("--set=backup_keep=2")
 	replace := "sessions restore " + bucketURL + " ann --replace"
 	h.want(replace, "exit 1…has no backup")
