@@ -117,7 +117,7 @@ func (l *Lifecycle) CheckSaves(ctx context.Context, pools []string, limit time.D
 func (l *Lifecycle) checkSavesAt(ctx context.Context, m *pool.Member, end time.Time) error {
 	for _, s := range l.withHookData(m) {
 		if ctx.Err() != nil || time.Now().After(end) {
-			break
+			return ctx.Err()
 		}
 		switch v, err := l.trySave(ctx, s, m); v { //nolint:exhaustive // After the other verdicts the next session follows.
 		case refused:
