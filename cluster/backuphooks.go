@@ -111,7 +111,7 @@ func (b *memoryBackup) addSave(ctx context.Context, s hookSave) error {
 	}
 	if s.err != nil {
 		b.unsaved[s.session] = s.err
-		return nil
+		return nil //nolint:nilerr // the backup goes on, and its report names the session
 	}
 	b.snapshot.ReplaceSession(s.session, &row)
 	return nil

@@ -88,17 +88,17 @@ func failedRunIsRetriedBesideItsSchedule(r *rig) {
 	r.wantNoRun()
 }
 
-// runAnew replaces a schedule by one that is due at once, and returns that run.
-func (r *rig) runAnew(id string, n int64) heldRun {
+// runAnew replaces the schedule "poll" by one that is due at once, and returns that run.
+func (r *rig) runAnew(n int64) heldRun {
 	r.t.Helper()
-	r.submit(id, jobwire.Submission{Every: hour + n, Replace: true})
-	return r.next(id)
+	r.submit("poll", jobwire.Submission{Every: hour + n, Replace: true})
+	return r.next("poll")
 }
 
-func (r *rig) awaitRuns(state jobwire.State, want int) {
+func (r *rig) awaitFailedRuns(want int) {
 	r.t.Helper()
-	r.until(fmt.Sprint(want, " runs are ", state), func() bool {
-		total, err := r.Total(r.t.Context(), jobstore.Filter{State: state, Prefix: "poll@"}, 1000)
+	r.until(fmt.Sprint(want, " runs have failed"), func() bool {
+		total, err := r.Total(r.t.Context(), jobstore.Filter{State: jobwire.Failed, Prefix: "poll@"}, 1000)
 		return err == nil && total.Jobs == want
 	})
 }
@@ -107,10 +107,10 @@ func retriedRunsDoNotOverlap(r *rig) {
 	const runs = 3
 	r.room.Store(10)
 	for n := range runs {
-		r.runAnew("poll", int64(n)).fail()
-		r.awaitRuns(jobwire.Failed, n+1)
+		r.runAnew(int64(n)).fail()
+		r.awaitFailedRuns(n + 1)
 	}
-	own := r.runAnew("poll", runs)
+	own := r.runAnew(runs)
 	for _, id := range append(r.listed(jobstore.Filter{State: jobwire.Failed}), "poll") { // as an earlier version has stored them
 		r.dropChecksums(id)
 		r.overwrite("job", "line", id, "")
@@ -132,7 +132,7 @@ func retriedRunsDoNotOverlap(r *rig) {
 func failedRunsOutlastLaterRuns(r *rig) {
 	const failures, later = 3, 110
 	for n := range failures + later {
-		if run := r.runAnew("poll", int64(n)); n < failures {
+		if run := r.runAnew(int64(n)); n < failures {
 			run.fail()
 		} else {
 			run.succeed("")
@@ -140,13 +140,13 @@ func failedRunsOutlastLaterRuns(r *rig) {
 		r.await("poll", jobwire.Queued)
 	}
 	r.until("only the last runs are left", func() bool { return len(r.listed(jobstore.Filter{State: jobwire.Done})) <= 100 })
-	r.awaitRuns(jobwire.Failed, failures)
+	r.awaitFailedRuns(failures)
 }
 
 func lastRunsOutlastTheirTime(r *rig) {
 	const kept, runs = 100, 103
 	for n := range runs {
-		r.runAnew("poll", int64(n)).fail()
+		r.runAnew(int64(n)).fail()
 		r.await("poll", jobwire.Queued)
 	}
 	db, prefix := r.database()
@@ -159,13 +159,13 @@ func lastRunsOutlastTheirTime(r *rig) {
 		r.overwrite("job", "parent", id, schedule)
 	}
 	r.reopen(func(cfg *jobstore.Config) { cfg.TTL, cfg.RecordTTL = time.Microsecond, time.Microsecond })
-	r.awaitRuns(jobwire.Failed, kept)
+	r.awaitFailedRuns(kept)
 	r.submit("later", jobwire.Submission{After: hour})
 	if _, err := r.Cancel(r.t.Context(), "later"); err != nil {
 		r.t.Fatal(err)
 	}
 	r.until("a later upkeep has run", func() bool { return len(r.listed(jobstore.Filter{Prefix: "later"})) == 0 })
-	r.awaitRuns(jobwire.Failed, kept)
+	r.awaitFailedRuns(kept)
 }
 
 func failedJobOutlastsItsID(r *rig) {

@@ -21,6 +21,7 @@ func TestIdleSessionIsLookedAtOnlyForItsRecord(t *testing.T) {
 }
 
 func TestEventsDoNotWaitForTheNextLookAtAnIdleSession(t *testing.T) {
+	t.Parallel()
 	events := map[string]func(*rig){
 		"the worker dies":   func(r *rig) { r.launcher.Live()[0].Crash() },
 		"the cluster stops": func(r *rig) { r.store.isEnding.Store(true) },
