@@ -165,6 +165,7 @@ func TestDamagedFileOfANodeCostsThreeNodesNothing(t *testing.T) {
 		seats = append(seats, seat{address: program.FreeAddress(t), machine: fmt.Sprint("n", i+1), adapter: p.adapter(t, "diary.py")})
 		nodes = append(nodes, p.memberOn(t, seats[i].machine, seats[i], nodes[:min(i, 1)]...))
 	}
+	p.awaitThreeVoters(t)
 	var entries []int
 	for seed := range damage.Count(t, 6) {
 		victim := seed % 3
