@@ -96,13 +96,9 @@ func forEachRow(ctx context.Context, rows []checkpoint.Row, do func(checkpoint.R
 // addSave gives the backup a session as it is now, with the checkpoint of its save. It pins that checkpoint at once,
 // since the session's next call replaces it.
 func (b *memoryBackup) addSave(ctx context.Context, s hookSave) error {
-	if err := b.node.Consistent(ctx); err != nil {
+	now, err := b.readAgain(ctx, s.session)
+	if now == nil {
 		return err
-	}
-	now, missing := b.node.machine.Session(s.session)
-	if missing != nil {
-		b.snapshot.ReplaceSession(s.session, nil)
-		return nil //nolint:nilerr // the session was closed, which is no failure of the backup
 	}
 	row := *now
 	if s.err == nil && s.record.Exists() {

@@ -89,13 +89,9 @@ func (b *memoryBackup) pin(ctx context.Context, row *fsm.Session) error {
 		if errdefs.ReasonOf(pinErr) != errdefs.NotFound {
 			return pinErr
 		}
-		if err := b.node.Consistent(ctx); err != nil {
+		newer, err := b.readAgain(ctx, row.ID)
+		if newer == nil {
 			return err
-		}
-		newer, missing := b.node.machine.Session(row.ID)
-		if missing != nil {
-			b.snapshot.ReplaceSession(row.ID, nil)
-			return nil //nolint:nilerr // the session was closed, which is no failure of the backup
 		}
 		if try == maxPinTries || tables.MemoryOrZero(newer.Memory).Manifest == row.Memory.Manifest {
 			b.unpinned[row.ID] = pinErr
@@ -105,6 +101,19 @@ func (b *memoryBackup) pin(ctx context.Context, row *fsm.Session) error {
 		row = newer
 	}
 	return nil
+}
+
+// readAgain returns a session as it is now. If the session was closed, readAgain takes it out of the backup and returns nil.
+func (b *memoryBackup) readAgain(ctx context.Context, id driver.SessionID) (*fsm.Session, error) {
+	if err := b.node.Consistent(ctx); err != nil {
+		return nil, err
+	}
+	now, missing := b.node.machine.Session(id)
+	if missing != nil {
+		b.snapshot.ReplaceSession(id, nil)
+		return nil, nil //nolint:nilerr // a closed session is no failure of the backup
+	}
+	return now, nil
 }
 
 func (b *memoryBackup) report(unread map[checkpoint.Hash]error) (r checkpoint.BackupReport) {
