@@ -253,12 +253,15 @@ each_part = [ "$$(uname)" = Linux ] || { echo "Left out: all parts, since the be
     go run ./integration/internal/figures $(2) $(if $(ETCD),$${part/calls/calls durable},$$part) <out/bench/$$part.txt || status=1; \
   done; exit $$status
 
-.PHONY: bench bench-check bench-growth
+.PHONY: bench bench-check bench-release bench-growth
 bench: need-go ## Measure PARTS (or all), and write their tables in docs/performance.md; RAY=1 and ETCD=1 add those peers
 	@$(call each_part,$(bench_parts),$(if $(SNAKEPIT_TEST_SHRINK),,-write docs/performance.md))
 
 bench-check: setup dev ## Fail when calls are slower than in the last release, which runs in turns with the working tree
 	go run ./integration/bench --python $(VENV)/bin/python --check $(if $(PLANT),--plant)
+
+bench-release: setup dev ## Compare the rate of stored jobs, and a start with 100,000 sessions, with the last release
+	$(call measure,BesideRelease,1,hostbench)
 
 bench-growth: PARTS = growth mixed memory backlog
 bench-growth: need-go ## Fail when a cost grows with the callers, the sessions or the waiting jobs; PARTS picks some

@@ -10,8 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
-	"strings"
 
 	"github.com/snakepit-go/snakepit/integration/internal/release"
 )
@@ -50,17 +48,13 @@ func buildRelease(ctx context.Context, baseline release.Release) (side, error) {
 	if err != nil {
 		return side{}, err
 	}
-	program, err := baseline.Cached("snakepit-"+toolchain(), func(path string) error { return build(ctx, tree, path, "./cmd/snakepit") })
+	program, err := baseline.Program(ctx, ".")
 	if err != nil {
 		return side{}, err
 	}
 	bench, err := buildBench(ctx, baseline, tree)
 	return side{bench: bench, program: program, sdk: filepath.Join(tree, "python", "src")}, err
 }
-
-// toolchain returns the Go version. The names of cached builds include it, since both sides must come from the same
-// compiler.
-func toolchain() string { return strings.Fields(runtime.Version())[0] }
 
 // flags returns the command-line flags for a child process that measures this side.
 func (s side) flags() []string {
@@ -110,7 +104,7 @@ func buildBench(ctx context.Context, baseline release.Release, tree string) (str
 			}
 		}
 	}
-	return baseline.Cached(fmt.Sprintf("bench-%s-%.6x", toolchain(), digest.Sum(nil)), func(path string) error {
+	return baseline.Cached(fmt.Sprintf("bench-%s-%.6x", release.Toolchain(), digest.Sum(nil)), func(path string) error {
 		overlay := path + ".json"                                   // in the cache's scratch folder
 		text, _ := json.Marshal(map[string]any{"Replace": replace}) // encoding strings can't fail
 		if err := os.WriteFile(overlay, text, 0o600); err != nil {

@@ -28,6 +28,7 @@ type host struct {
 	*client.Client
 
 	b       *testing.B
+	program string
 	adapter string
 	dir     string
 	socket  string
@@ -45,13 +46,18 @@ func newHost(b *testing.B, room int, knobs ...string) *host {
 // The host has two workers, unless a knob says otherwise.
 func serve(b *testing.B, adapter string, room int, knobs ...string) *host {
 	b.Helper()
+	return serveBy(b, filepath.Join(program.Root(b), "bin", "snakepit"), adapter, room, knobs...)
+}
+
+func serveBy(b *testing.B, path, adapter string, room int, knobs ...string) *host {
+	b.Helper()
 	dir, err := os.MkdirTemp("/tmp", "sp-") //nolint:usetesting // b.TempDir is too long for the sockets below it
 	if err != nil {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { _ = os.RemoveAll(dir) })
 	program.NeedDisk(b, dir, int64(room+gib))
-	h := &host{b: b, adapter: adapter, dir: dir, knobs: knobs}
+	h := &host{b: b, program: path, adapter: adapter, dir: dir, knobs: knobs}
 	b.Cleanup(h.stop)
 	h.start()
 	return h
@@ -79,7 +85,7 @@ func (h *host) start() {
 
 func (h *host) command(args ...string) *exec.Cmd {
 	h.b.Helper()
-	cmd := exec.Command(filepath.Join(program.Root(h.b), "bin", "snakepit"), args...)
+	cmd := exec.Command(h.program, args...)
 	cmd.Env = append(os.Environ(), "HOME="+h.dir, "XDG_RUNTIME_DIR="+h.dir)
 	cmd.Stderr = os.Stderr
 	return cmd

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 )
 
@@ -64,6 +65,26 @@ func (r Release) Tree(ctx context.Context, root string) (string, error) {
 		return os.CopyFS(path, files)
 	})
 }
+
+// Program returns the path of the release's program in the cache.
+func (r Release) Program(ctx context.Context, root string) (string, error) {
+	tree, err := r.Tree(ctx, root)
+	if err != nil {
+		return "", err
+	}
+	return r.Cached("snakepit-"+Toolchain(), func(path string) error {
+		build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-o", path, "./cmd/snakepit") //nolint:gosec // the project's own packages
+		build.Dir = tree
+		if out, err := build.CombinedOutput(); err != nil {
+			return fmt.Errorf("build release %s: %w\n%s", r, err, out)
+		}
+		return nil
+	})
+}
+
+// Toolchain returns the Go version. The names of cached builds include it, since programs that are compared must come
+// from the same compiler.
+func Toolchain() string { return strings.Fields(runtime.Version())[0] }
 
 // Cached returns the path of the release's cache entry with this name. If the entry is missing,
 // create first makes it, as a file or a folder, at the path that it's given.
