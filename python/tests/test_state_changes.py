@@ -104,6 +104,34 @@ def test_a_value_that_is_assigned_to_a_second_key_is_a_copy_there(wrap):
     assert run(work, {"cart": [1]}) == (None, {"undo": wrap([1]), "cart": [1, 2, 3, 4]})
 
 
+@pytest.mark.parametrize("state", [{}, {"cart": []}], ids=["first call", "later call"])
+def test_an_assigned_object_with_a_part_of_another_key_is_still_followed(state):
+    def work(state):
+        cart = state.get("cart", [])
+        cart.append(state["catalog"][0])
+        state["cart"] = cart
+        cart.append({"id": 2})
+        state["catalog"][0]["sold"] = True
+        return len(state["cart"])
+
+    assert run(work, {"catalog": [{"id": 1}], **state}) == (
+        2,
+        {"catalog": [{"id": 1, "sold": True}], "cart": [{"id": 1}, {"id": 2}]},
+    )
+
+
+def test_assigning_an_object_again_does_not_drop_a_change_of_its_copy():
+    def work(state):
+        state["cart"] = cart = state.get("cart", [])
+        state["cart"].append("tea")
+        state["cart"] = cart
+
+    error, stored = run(work)
+    assert "changed both" in error.message
+    assert stored == {"cart": []}
+    assert run(work, {"cart": []}) == (None, {"cart": ["tea"]})
+
+
 def test_a_default_that_sessions_share_is_not_changed():
     default = {"items": []}
     assert run(lambda state: state.setdefault("cart", default)["items"].append("tea")) == (

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -18,6 +19,12 @@ class LiveValue(msgspec.Struct):
     value: Any
     version: int | None
     """The version of the key that the object stands for; None if the host hasn't told it."""
+    borrowed: dict[int, Any] = {}
+    """The parts that belong to other keys, as they were at the assignment: a memo of deepcopy."""
+
+    def content(self) -> Any:
+        """Gives what the key is to have. A later change of a borrowed part is the other key's."""
+        return copy.deepcopy(self.value, dict(self.borrowed)) if self.borrowed else self.value
 
 
 class LiveValues:
@@ -36,7 +43,7 @@ class LiveValues:
     def find(self, key: str, data: bytes) -> LiveValue | None:
         """Gives the object for a key with this stored content."""
         assigned = self._by_content.get((key, data, True))
-        if assigned is not None and _differs(assigned.value, data):
+        if assigned is not None and _differs(assigned.content(), data):
             return assigned
         return self._by_content.get((key, data, False))
 
@@ -46,10 +53,14 @@ class LiveValues:
         return self._by_content.setdefault((key, data, False), live)
 
     def add_assigned(self, key: str, data: bytes, live: LiveValue) -> None:
-        """Keeps an object that the tool has written, unless another key has a part of it."""
-        others = [one.value for place, one in list(self._by_content.items()) if place[0] != key]
-        if not others or _ids_in([live.value]).isdisjoint(_ids_in(others)):
-            self._by_content[key, data, id(live.value) not in self._decoded] = live
+        """Keeps an object that the tool has written."""
+        others = [one for place, one in list(self._by_content.items()) if place[0] != key]
+        parts = _own_parts(live) if others else {}
+        for other in others:
+            for shared in parts.keys() & _own_parts(other).keys():
+                copy.deepcopy(parts[shared], live.borrowed)
+        is_from_elsewhere = id(live.value) not in self._decoded or id(live.value) in live.borrowed
+        self._by_content[key, data, is_from_elsewhere] = live
 
     def forget(self, keys: Container[str]) -> None:
         """Drops the objects of keys that have been written or deleted."""
@@ -58,10 +69,19 @@ class LiveValues:
                 self._by_content.pop(place, None)
 
     def forget_objects(self, values: Mapping[str, Any]) -> None:
-        """Drops the objects that the call writes itself, so that a failure is raised only once."""
-        for place, live in list(self._by_content.items()):
-            if place[0] in values and values[place[0]] is live.value:
-                self._by_content.pop(place, None)
+        """Drops the objects that the call writes itself, so that a failure is raised only once.
+
+        Raises:
+            InvalidArgumentsError: the write would drop a change of the object's copy.
+        """
+        for (key, data, is_from_elsewhere), live in list(self._by_content.items()):
+            if key not in values or values[key] is not live.value:
+                continue
+            read = self._by_content.get((key, data, False)) if is_from_elsewhere else None
+            if read is not None and _differs(read.content(), data):
+                self.forget({key})
+                raise _two_objects(key)
+            self._by_content.pop((key, data, is_from_elsewhere), None)
 
     def changed(self, only: str | None = None) -> dict[str, LiveValue]:
         """Gives the changed objects of all keys, or of one.
@@ -73,28 +93,35 @@ class LiveValues:
         """
         found: dict[str, LiveValue] = {}
         for (key, data, _), live in list(self._by_content.items()):
-            if only not in (None, key) or not _differs(live.value, data):
+            if only not in (None, key) or not _differs(live.content(), data):
                 continue
             first = found.setdefault(key, live)
             if first is not live and first.version == live.version:
-                text = (
-                    f"the tool has changed both the object that it has assigned to {key!r}, and "
-                    "the copy that it has read from the state; neither change is stored"
-                )
-                raise errors.InvalidArgumentsError(text, hint="change only one of them")
+                raise _two_objects(key)
         return found
 
 
-def _ids_in(values: list[Any]) -> set[int]:
-    """Gives the ids of some values' parts that can be changed in place."""
-    found: set[int] = set()
-    left = values.copy()
+def _two_objects(key: str) -> errors.InvalidArgumentsError:
+    text = (
+        f"the tool has changed both the object that it has assigned to {key!r}, and "
+        "the copy that it has read from the state; neither change is stored"
+    )
+    hint = f"after the assignment, read state[{key!r}] and use only that object"
+    return errors.InvalidArgumentsError(text, hint=hint)
+
+
+def _own_parts(live: LiveValue) -> dict[int, Any]:
+    """Gives the parts that can be changed in place and aren't borrowed, by their ids."""
+    found: dict[int, Any] = {}
+    left = [live.value]
     while left:
         part = left.pop()
+        if id(part) in live.borrowed:
+            continue
         if type(part) in (tuple, frozenset):
             left += part
         elif type(part).__hash__ is None and id(part) not in found:
-            found.add(id(part))
+            found[id(part)] = part
             left += part.values() if type(part) is dict else part if type(part) is list else ()
     return found
 

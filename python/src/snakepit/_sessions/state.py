@@ -473,7 +473,7 @@ def _changed(state: State, key: str | None) -> tuple[dict[str, Any], dict[str, i
     live = state._live  # noqa: SLF001  this module's own
     changed = {} if live is None else live.changed(key)
     versions = {k: one.version for k, one in changed.items() if one.version is not None}
-    return {k: one.value for k, one in changed.items()}, versions
+    return {k: one.content() for k, one in changed.items()}, versions
 
 
 @contextlib.contextmanager
