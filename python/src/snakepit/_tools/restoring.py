@@ -77,7 +77,7 @@ class Restoring:
         if self._current is None:
             return saved
         if saved is not None:
-            self._current.has_hook_data = True
+            self._current.has_hook_data = bool(saved)
         elif self._current.has_hook_data:
             self._current.note_unknown_loss()
         return saved
@@ -94,7 +94,7 @@ class Restoring:
         if self._stay is None:
             self._departures.note_saved(self._session, self._epoch, saved)
         else:
-            self._stay.has_hook_data = saved is not None
+            self._stay.has_hook_data = bool(saved)
 
     def note_restored(self) -> None:
         """Records the hook's success. Only a repeat of that hook gets the saved bytes again."""

@@ -105,7 +105,7 @@ class Stay:
         if not is_unused:
             self.restored_with = None
         if saved is not None:
-            self.newly_saved, self.has_hook_data = saved, True
+            self.newly_saved, self.has_hook_data = saved, bool(saved.data)
         elif not self.awaits_restore:  # a later host lacks the bytes that the hook is to get
             self.newly_saved = self.restored_with
 
