@@ -99,7 +99,7 @@ func (r *repair) round(ctx context.Context, now time.Time) {
 	}
 	r.restUntil = now
 	if !r.isAnyFailing() {
-		r.restUntil = now.Add(rest)
+		r.restUntil = now.Add(min(rest, stallAfter/2)) // A newcomer waits for the next round.
 	}
 }
 
