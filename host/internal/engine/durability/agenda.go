@@ -60,8 +60,8 @@ func (a *agenda) remove(d *dict) {
 	}
 }
 
-// makeDue has Run's next look take a dict. It must follow each event that can bring one of the dict's jobs forward.
-func (a *agenda) makeDue(d *dict) { a.bringForward(d, nextTick) }
+// lookSoon has Run's next look take a dict. It must follow each event that can bring one of the dict's jobs forward.
+func (a *agenda) lookSoon(d *dict) { a.bringForward(d, nextTick) }
 
 // plan has Run look at a dict at the given time, unless the dict is due earlier.
 func (a *agenda) plan(d *dict, at time.Time) { a.bringForward(d, a.tickOf(at)) }

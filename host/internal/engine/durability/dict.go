@@ -142,7 +142,7 @@ func (d *dict) noteChange(now time.Time) { d.noteChangeAfter(0, now) }
 // noteChangeAfter counts one change of the dict, and adds calls to the number of ended calls. It returns the new counts, and
 // when the change before this one was counted.
 func (d *dict) noteChangeAfter(calls uint64, now time.Time) (_ progress, previous time.Time) {
-	defer d.agenda.makeDue(d)
+	defer d.agenda.lookSoon(d)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	previous = d.lastChangeAt

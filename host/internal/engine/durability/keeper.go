@@ -134,7 +134,7 @@ func (k *Keeper) Adopt(s Session) checkpoint.Record {
 	}
 	if d := k.dictOf(s.ID()); d != nil && d.stay == row.Stay {
 		d.setSession(s)
-		k.agenda.makeDue(d)
+		k.agenda.lookSoon(d)
 	} else if m := k.tryLock(s.ID()); m != nil {
 		m.inherit(s, row)
 		m.unlock()
@@ -146,7 +146,7 @@ func (k *Keeper) Adopt(s Session) checkpoint.Record {
 // doesn't block, and calls no method of a Session.
 func (k *Keeper) NoteLeft(id driver.SessionID) {
 	if d := k.dictOf(id); d != nil {
-		k.agenda.makeDue(d)
+		k.agenda.lookSoon(d)
 	}
 }
 

@@ -74,7 +74,7 @@ func (k *Keeper) lockDict(ctx context.Context, d *dict) (*memory, error) {
 // unlock releases the session's lock. Its holder may have changed the dict, so Run looks at the dict again.
 func (m *memory) unlock() {
 	if d := m.dict.Load(); d != nil {
-		m.keeper.agenda.makeDue(d)
+		m.keeper.agenda.lookSoon(d)
 	} else {
 		m.isRemoved = true
 		m.keeper.memories.Delete(m.id)

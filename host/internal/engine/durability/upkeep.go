@@ -50,7 +50,7 @@ func (k *Keeper) lookAt(ctx context.Context, member *pool.Member, jobs *workerJo
 	isDead, config := poolset.WorkerHasEnded(member), member.Pool().Config()
 	if isDead || config != jobs.config || k.isHurried.Load() {
 		for _, d := range k.agenda.dictsOf(member) {
-			k.agenda.makeDue(d)
+			k.agenda.lookSoon(d)
 		}
 	}
 	jobs.config = config
@@ -58,7 +58,7 @@ func (k *Keeper) lookAt(ctx context.Context, member *pool.Member, jobs *workerJo
 		k.confirmAttached(ctx, d)
 		now := time.Now()
 		if work := k.jobFor(d, now, isDead); work != nil {
-			k.agenda.makeDue(d)
+			k.agenda.lookSoon(d)
 			k.runJob(ctx, d, work)
 		} else {
 			k.agenda.plan(d, d.nextLook(now))
