@@ -125,12 +125,10 @@ func (d *disk) openIdentity() (err error) {
 	if known {
 		return d.identity.restoreCopies(d.dir)
 	}
-	for _, name := range []string{logFile, tailFileName, snapshotsDir} {
-		if _, err := os.Lstat(d.path(name)); err == nil {
-			e := errdefs.New(errdefs.Internal, "%s is gone, but %s is there", d.path(identityFile), name)
-			e.Hint = "bring it back from a copy, or move the whole directory away to begin anew"
-			return e
-		}
+	if HasFiles(d.dir) {
+		e := errdefs.New(errdefs.Internal, "%s is gone, but other files of the registry are there", d.path(identityFile))
+		e.Hint = "bring it back from a copy, or move the whole directory away to begin anew"
+		return e
 	}
 	d.identity = identity{ID: newUUID(), Ahead: true}
 	return d.identity.write(d.dir)

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/files"
@@ -65,6 +66,14 @@ func NodeID(dir string) (string, error) {
 		return "", openError(dir, err)
 	}
 	return d.identity.ID, nil
+}
+
+// HasFiles reports whether a directory has, or may have, any of a node's files. Other entries, such as lost+found, don't count.
+func HasFiles(dir string) bool {
+	return slices.ContainsFunc([]string{identityFile, identityCopy, logFile, tailFileName, snapshotsDir}, func(name string) bool {
+		_, err := os.Lstat(filepath.Join(dir, name))
+		return !errors.Is(err, fs.ErrNotExist)
+	})
 }
 
 // Belongs returns the id of the cluster that the node in a directory belongs to. The id is empty if

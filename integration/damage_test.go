@@ -59,9 +59,10 @@ func usedDataDirs(t *testing.T) (crashed, stopped string) {
 }
 
 // serveDamaged starts a host. If that refuses, it runs the command that the error names.
-func serveDamaged(t *testing.T, p *place, data string) (s *server, isAccepted bool) {
+func serveDamaged(t *testing.T, p *place, data string, more ...string) (s *server, isAccepted bool) {
 	t.Helper()
 	args := []string{"--adapter", p.adapter(t, "diary.py"), "--data-dir", data, "--workers", "1", "--set", "orphan_grace=0"}
+	args = append(args, more...)
 	s, err := p.tryServe(t, args...)
 	if err == nil {
 		return s, false
@@ -140,6 +141,24 @@ func TestHostThatHasLostItsRegistryNeedsConsent(t *testing.T) {
 				t.Errorf("the status doesn't tell of the loss:\n%s", status)
 			}
 		})
+	}
+}
+
+func TestOnlyNodeThatHasLostItsRegistryNeedsConsent(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	data, listen := filepath.Join(p.dir, "data"), []string{"--cluster-listen", program.FreeAddress(t)}
+	s, _ := serveDamaged(t, p, data, listen...)
+	s.stop(t, syscall.SIGTERM)
+	registry := filepath.Join(data, "registry")
+	if err := errors.Join(os.RemoveAll(registry), os.MkdirAll(filepath.Join(registry, "lost+found"), 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	if _, isAccepted := serveDamaged(t, p, data, listen...); !isAccepted {
+		t.Error("the node has founded a new cluster unasked")
+	}
+	if status := p.run(t, "status", "--data-dir", data).stdout; !strings.Contains(status, "all earlier sessions are lost") {
+		t.Errorf("the status doesn't tell of the loss:\n%s", status)
 	}
 }
 

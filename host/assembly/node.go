@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/cluster"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/node"
 	"github.com/snakepit-go/snakepit/internal/config"
 	"github.com/snakepit-go/snakepit/internal/driver"
@@ -26,6 +27,11 @@ func (h *Host) openNode(ctx context.Context) (err error) {
 		e := errdefs.New(errdefs.InvalidConfig, "a node of a cluster needs a data directory")
 		e.Hint = "give it one: its Raft log must survive a restart"
 		return e
+	}
+	if hasOthersToAsk := len(h.set.host.Join) > 0 && h.set.host.BootstrapExpect != 1; !hasOthersToAsk {
+		if err := datadir.CheckRegistry(h.dirs.Data()); err != nil {
+			return err
+		}
 	}
 	defer h.announceWait()()
 	if h.node, err = node.Listen(ctx, h.nodeConfig()); err != nil {

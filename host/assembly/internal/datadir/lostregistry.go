@@ -2,11 +2,9 @@ package datadir
 
 import (
 	"cmp"
-	"errors"
-	"io/fs"
-	"os"
 	"path/filepath"
 
+	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -28,20 +26,16 @@ func MarkRegistry(dataDir string) error {
 	return files.Replace(path, []byte(text), files.Options{})
 }
 
-// CheckRegistry fails if a single host's data directory has had a registry, and has none now. A new registry
+// CheckRegistry fails if a data directory has had a registry, and has none now. A new registry
 // would serve each of the sessions as an empty one.
 func CheckRegistry(dataDir string) error {
 	folders := foldersIn(dataDir)
 	evidence := cmp.Or(existing(filepath.Join(dataDir, registryMarker)), existing(filepath.Join(folders.Memory, memoryFormatFile)))
-	if evidence == "" || !isEmptyFolder(folders.Registry) {
+	if evidence == "" || cluster.HasFiles(folders.Registry) {
 		return nil
 	}
 	e := errdefs.New(errdefs.Internal, "%s is missing or empty, but %s shows that the host has had a registry", folders.Registry, evidence)
-	e.Hint = "bring the folder back, restore a backup, or accept the loss of all sessions by `snakepit cluster recover --yes --data-dir " + dataDir + "`"
+	e.Hint = "bring the folder back, restore a backup, or accept the loss of all sessions by `snakepit cluster recover --yes --data-dir " + dataDir + "`" +
+		"; if the host was a node of a cluster that still runs, give it the knob join instead"
 	return e
-}
-
-func isEmptyFolder(path string) bool {
-	entries, err := os.ReadDir(path)
-	return len(entries) == 0 && (err == nil || errors.Is(err, fs.ErrNotExist))
 }
