@@ -75,7 +75,8 @@ type Store interface {
 	Summary(ctx context.Context) (jobwire.Summary, error)
 	// IsWithdrawn reports whether the job of a jobwire.Job.Run was replaced, cancelled or paused since. It's false if the store can't tell.
 	IsWithdrawn(ctx context.Context, attempt string) bool
-	// EachWaiting passes the jobs that fit a filter and will run again to see, each with its New.Call, until see returns false.
+	// EachWaiting passes the jobs that fit a filter and may still start a call to see, each with its New.Call, until see returns
+	// false. That includes each running job that wasn't cancelled or replaced.
 	EachWaiting(ctx context.Context, filter Filter, see func(job jobwire.Job, call []byte) bool) error
 	// Now returns the time of the database, which all times of jobs are of. It doesn't block.
 	Now() time.Time

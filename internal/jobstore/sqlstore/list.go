@@ -184,7 +184,8 @@ func (s *store) EachWaiting(ctx context.Context, filter jobstore.Filter, see fun
 	seeSome := func(jobs []job) (int64, error) {
 		var seqs []int64
 		for _, j := range jobs {
-			if j.state != jobwire.Running || j.repeats() {
+			// Even a job on its last attempt may start on other code, since it's running while its call waits for a worker.
+			if isWithdrawn := j.Stop != nil || j.id == ""; !isWithdrawn {
 				seqs = append(seqs, j.seq)
 			}
 		}

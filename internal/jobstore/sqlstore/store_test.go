@@ -35,6 +35,7 @@ func rules() map[string]func(*rig) {
 		"an idempotent job is tried again":        idempotentJobIsTriedAgain,
 		"a repeating job goes on until cancelled": repeatingJobGoesOn,
 		"a cancelled job can be retried":          cancelledJobCanBeRetried,
+		"a running job may start again":           runningJobCountsAsWaiting,
 		"a lost run comes again with its name":    lostRunComesAgain,
 		"a pause outlasts a restart":              pauseOutlastsARestart,
 		"another registry's store is paused":      foreignStoreIsPaused,
@@ -233,6 +234,25 @@ func cancelledJobCanBeRetried(r *rig) {
 	}
 	r.next("a").succeed("retried")
 	r.wantResult("a", "retried")
+}
+
+func runningJobCountsAsWaiting(r *rig) {
+	wantWaiting := func(want int) {
+		r.t.Helper()
+		count := 0
+		err := r.EachWaiting(r.t.Context(), jobstore.Filter{}, func(jobwire.Job, []byte) bool { count++; return true })
+		if count != want || err != nil {
+			r.t.Errorf("%d jobs may start a call, %v; want %d", count, err, want)
+		}
+	}
+	r.submit("a", plan{Idempotent: true})
+	run := r.next("a")
+	wantWaiting(1)
+	if _, err := r.Cancel(r.t.Context(), "a"); err != nil {
+		r.t.Fatal(err)
+	}
+	wantWaiting(0)
+	run.succeed("")
 }
 
 func lostRunComesAgain(r *rig) {
