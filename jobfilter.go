@@ -58,7 +58,8 @@ func CancelJobs(ctx context.Context, c Caller, filter JobFilter) (int, error) {
 }
 
 // RetryJobs runs the failed jobs again that fit a filter, or with that State the cancelled ones, and counts them. After an error,
-// some may be retried. Errors: invalid_arguments for an empty filter or another State; rate_limited for a caller's quota.
+// some may be retried. Errors: invalid_arguments for an empty filter or another State; rate_limited for a caller's quota;
+// conflict if it has skipped jobs that don't fit their tools' present code, and has retried the others.
 func RetryJobs(ctx context.Context, c Caller, filter JobFilter) (int, error) {
 	return changeJobs(ctx, c, filter.request(jobwire.RetryAll))
 }

@@ -1,6 +1,8 @@
 package tooltypes
 
 import (
+	"encoding/json"
+	"hash/fnv"
 	"slices"
 	"strings"
 
@@ -26,6 +28,35 @@ func ChangeOf(before, after Source) *Change {
 		return nil
 	}
 	return &Change{earlier.Args, later.Args}
+}
+
+// ChangeTo is [ChangeOf] for an earlier version that isn't known. That version is taken to have read all of the arguments.
+func ChangeTo(after Source) *Change {
+	later, err := Read(after)
+	if err != nil {
+		return nil
+	}
+	return &Change{&Type{Kind: Any}, later.Args}
+}
+
+// Digest is equal for two versions of a tool that have the same arguments and classes, apart from their descriptions. It's
+// zero if the types can't be read.
+func Digest(from Source) uint64 {
+	s, err := Read(from)
+	if err != nil {
+		return 0
+	}
+	s.every(func(t *Type) bool {
+		t.Doc = ""
+		for i := range t.Fields {
+			t.Fields[i].Doc = ""
+		}
+		return true
+	})
+	text, _ := json.Marshal(Signature{Args: s.Args, Structs: s.Structs}) // A Signature always has an encoding.
+	sum := fnv.New64a()
+	_, _ = sum.Write(text) // A hash never fails.
+	return sum.Sum64()
 }
 
 // Check fails with invalid_arguments if encoded arguments have a part, at any depth, that the earlier version reads and the

@@ -66,3 +66,16 @@ func TestTypesThatReadAllEarlierArgumentsAreNoChange(t *testing.T) {
 		}
 	}
 }
+
+func TestDigestChangesWithTheKeysThatAToolReadsAndNotWithItsDescriptions(t *testing.T) {
+	for now, isSame := range map[string]bool{
+		`"coupon","synonyms":["voucher"],"doc":"in percent"`: true,
+		`"coupon"`:                          false,
+		`"discount","synonyms":["voucher"]`: false,
+	} {
+		changed := tooltypes.Source{Types: strings.Replace(shop, `"coupon","synonyms":["voucher"]`, now, 1)}
+		if got := tooltypes.Digest(changed) == tooltypes.Digest(tooltypes.Source{Types: shop}); got != isSame {
+			t.Errorf("with %s, the digest is the same: %v", now, got)
+		}
+	}
+}

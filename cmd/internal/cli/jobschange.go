@@ -44,7 +44,10 @@ func (p *program) jobsRetryCommand() *cobra.Command {
 		Use:   "retry ID... | FILTER",
 		Short: "Run failed or cancelled jobs again",
 		Long: `Make failed or cancelled jobs due now. A filter means the failed ones, unless it has --state cancelled. This
-also runs a job again that may have run, as after outcome_unknown.`,
+also runs a job again that may have run, as after outcome_unknown.
+
+If a tool's types have changed, a job isn't retried if the present code would ignore or refuse one of its
+fields. With a filter, the command retries the other jobs, and then fails with both counts.`,
 		Example: `  snakepit jobs retry --tool index --since 12h`,
 	})
 }

@@ -20,6 +20,8 @@ type storedCall struct {
 	IsCallers bool `json:"callers,omitempty"`
 	// Opened is when the job's session was opened; zero: it didn't exist at the submission.
 	Opened int64 `json:"opened,omitempty"`
+	// Types is the tool's tooltypes.Digest at the submission; zero: it isn't known, as for a job of version 1.2.
+	Types uint64 `json:"types,omitempty"`
 }
 
 func (c storedCall) encode() []byte {

@@ -65,7 +65,7 @@ func (l *Layer) changeAll(ctx context.Context, r request) (any, error) {
 	case r.Op == jobwire.RetryAll:
 		filter.State = cmp.Or(filter.State, jobwire.Failed)
 		filter.Spares = func(job jobwire.Job) bool { return l.admitAgain(r.caller, job) != nil }
-		count.Jobs, err = store.RetryAll(ctx, filter)
+		count.Jobs, err = l.newRetryCheck(store, r.caller).retryAll(ctx, filter)
 	case r.isOperator():
 		count.Jobs, err = store.CancelAll(ctx, filter, errdefs.New(errdefs.Cancelled, "an operator has cancelled the job"))
 	default:

@@ -22,21 +22,28 @@ const maxKnownSchemas = 1000
 // schemas keeps a submission from reading its tool's schema again.
 type schemas struct {
 	mu   sync.Mutex // guards read
-	read map[string]jobargs.Parameters
+	read map[tooltypes.Source]schema
 }
 
-func (s *schemas) parametersOf(schema string) jobargs.Parameters {
+// schema is what a submission needs of its tool's arguments. The zero value takes any.
+type schema struct {
+	parameters jobargs.Parameters
+	digest     uint64 // is storedCall.Types
+}
+
+func (s *schemas) of(t driver.Tool) schema {
+	source := sourceOf(t)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p, isKnown := s.read[schema]
+	known, isKnown := s.read[source]
 	if isKnown {
-		return p
+		return known
 	}
 	if s.read == nil || len(s.read) >= maxKnownSchemas {
-		s.read = map[string]jobargs.Parameters{}
+		s.read = map[tooltypes.Source]schema{}
 	}
-	s.read[schema] = jobargs.ParametersOf(schema)
-	return s.read[schema]
+	s.read[source] = schema{jobargs.ParametersOf(t.InputSchema), tooltypes.Digest(source)}
+	return s.read[source]
 }
 
 // Misfits names the waiting jobs that fit a pool's tools before a change, and not those after it; empty: there are none.

@@ -114,6 +114,40 @@ func TestReloadNamesTheJobWhoseFieldTheNewCodeWouldIgnore(t *testing.T) {
 	}
 }
 
+func TestRetrySkipsTheJobWhoseFieldThePresentCodeWouldIgnore(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "pool_size=1")
+	r.cfg.Adapter = filepath.Join(r.notes, "shop.py")
+	write := func(field, body string) {
+		code := "from pydantic import *\nfrom snakepit import tool\nclass Order(BaseModel):\n    " + field + "\n@tool\ndef bill(order: Order) -> str: " + body + "\n"
+		r.must(os.WriteFile(r.cfg.Adapter, []byte(code), 0o600))
+	}
+	reload := func(field string) {
+		write(field, "return str(order.count)")
+		r.must(r.Reload(t.Context(), "", func(poolstatus.ReloadProgress) {}))
+	}
+	failing := func(id string, order args) *snakepit.Job {
+		job := r.submit(r, "bill", args{"order": order}, snakepit.Plan{}, snakepit.CallID(id))
+		r.wantError(job.Result(t.Context(), nil), errdefs.PythonException, "no bank")
+		return job
+	}
+	write("qty: int = 1", "raise ValueError('no bank')")
+	r.start()
+	three, plain, junk := failing("three", args{"qty": 3}), failing("plain", args{}), failing("junk", args{"junk": 1})
+	r.must(junk.Retry(t.Context())) // The code that it was submitted to ignores that field too.
+	r.wantError(junk.Result(t.Context(), nil), errdefs.PythonException, "no bank")
+
+	reload("count: int = 1")
+	r.wantError(three.Retry(t.Context()), errdefs.Conflict, "doesn't read order.qty")
+	_, err := snakepit.RetryJobs(t.Context(), r, snakepit.JobFilter{Tool: "bill"})
+	r.wantError(err, errdefs.Conflict, `retried 1 of the jobs, and skipped 2; the first: job "three"`)
+	r.wantText(plain, "1")
+
+	reload("count: int = Field(1, validation_alias=AliasChoices('count', 'qty'))")
+	r.must(three.Retry(t.Context()))
+	r.wantText(three, "3")
+}
+
 func TestHostWithoutAStoreSaysThatItCannotRunASchedule(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "pool_size=1")

@@ -148,6 +148,9 @@ func (l *Layer) retryFor(who caller) jobAction {
 		if err := l.admitAgain(who, job); err != nil {
 			return jobwire.Job{}, err
 		}
+		if err := l.newRetryCheck(store, who).refusal(ctx, job); err != nil {
+			return jobwire.Job{}, err
+		}
 		return store.Retry(ctx, id)
 	}
 }

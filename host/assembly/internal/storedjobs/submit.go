@@ -8,7 +8,6 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/internal/engine/callids"
 	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
-	"github.com/snakepit-go/snakepit/host/internal/jobargs"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -96,13 +95,14 @@ func (l *Layer) check(ctx context.Context, r request) (n jobstore.New, err error
 	if err != nil {
 		return n, err
 	}
-	var parameters jobargs.Parameters // A host tool checks the names itself.
+	var takes schema // A host tool checks the names itself.
 	if target.Pool != "" {
-		parameters = l.schemas.parametersOf(target.InputSchema)
+		takes = l.schemas.of(target.Tool)
 	}
-	if err := parameters.Check(call.Call.Args); err != nil {
+	if err := takes.parameters.Check(call.Call.Args); err != nil {
 		return n, err
 	}
+	call.Types = takes.digest
 	call.Call.Pool, call.Call.Idempotent = target.Pool, call.Call.Idempotent || target.Idempotent
 	n = jobstore.New{
 		ID: id, Owner: r.owner, Party: cmp.Or(call.Call.Caller, call.Call.Session, r.carrier.Caller), Plan: call.Call,
