@@ -51,6 +51,25 @@ func TestCopiesAndBackupsHaveWhatHooksKeepOrSayThatTheyLackIt(t *testing.T) {
 	wantUnsaved(t, c, "bob")
 }
 
+func TestCopyIsRefusedWhileAWorkerWouldDropWhatHooksKeep(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	const asOldSDK = `from snakepit._tools import takenover
+takenover.capabilities_of = lambda _: ("tracks_sessions",)
+class Carts`
+	adapter, data := p.adapter(t, "carts.py"), filepath.Join(p.dir, "data")
+	rewrite(t, adapter, "class Carts", asOldSDK)
+	c := dial(t, p.serve(t, adapter, "--workers", "1", "--data-dir", data))
+	cartAt(t, c, "ann").addsTo("tea")
+	if err := c.CopySession(t.Context(), "ann", "copy"); errdefs.ReasonOf(err) != errdefs.Conflict || !strings.Contains(err.Error(), "snakepit reload") {
+		t.Errorf("the copy gives %v", err)
+	}
+	rewrite(t, adapter, asOldSDK, "class Carts")
+	p.must(t, "reload", "--data-dir", data)
+	cartAt(t, c, "ann").copyTo("copy")
+	cartAt(t, c, "copy").addsTo("jam", "tea")
+}
+
 func TestBackupHasWhatHooksKeepOnEveryNode(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

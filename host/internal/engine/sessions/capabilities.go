@@ -22,6 +22,8 @@ const (
 	// capableTracking says that the worker keeps track of which sessions its adapter holds. Such a worker accepts the
 	// argument taken_over in the restore hook and the save hook, and expects the close hook when a session has moved away.
 	capableTracking = "tracks_sessions"
+	// capableCopies says that the restore hook of a copy gets the bytes that the original's save hook has given.
+	capableCopies = "restores_copies"
 )
 
 func isCapable(m *pool.Member, capability string) bool {
@@ -30,6 +32,12 @@ func isCapable(m *pool.Member, capability string) bool {
 }
 
 func tracksSessions(m *pool.Member) bool { return isCapable(m, capableTracking) }
+
+// dropsSavedOfCopies reports whether a worker has both hooks, and the Python SDK of version 1.2. That SDK drops a
+// checkpoint's saved bytes unless they name the session itself.
+func dropsSavedOfCopies(m *pool.Member) bool {
+	return m.HasHook(driver.HookSave) && tracksSessions(m) && !isCapable(m, capableCopies)
+}
 
 // takesPartInMoves reports whether a worker is in service, and its adapter has the restore, save or close hook.
 func takesPartInMoves(m *pool.Member) bool {

@@ -179,6 +179,9 @@ func (l *Lifecycle) CopyWithMemory(ctx context.Context, from, to driver.SessionI
 // copyInTurn copies the session s with its memory and its hooks' data, and returns the copy's record. The caller holds the turn of s
 // exclusively.
 func (l *Lifecycle) copyInTurn(ctx context.Context, s *Entry, to driver.SessionID) (driver.Session, error) {
+	if err := l.checkRestoresCopies(s.boundTo()); err != nil {
+		return driver.Session{}, err
+	}
 	if _, _, err := l.storeHookData(ctx, s); err != nil {
 		return driver.Session{}, errdefs.Wrap(errdefs.ReasonOf(err), err, "nothing was copied")
 	}
@@ -187,4 +190,19 @@ func (l *Lifecycle) copyInTurn(ctx context.Context, s *Entry, to driver.SessionI
 		return driver.Session{}, err
 	}
 	return l.Memory.Copy(ctx, s.Durable(), at.durable(), to)
+}
+
+// checkRestoresCopies fails if a worker of p would restore a copy without its hooks' data, unless the knobs waive saves.
+func (l *Lifecycle) checkRestoresCopies(p *pool.Pool) error {
+	if l.waivesSaves {
+		return nil
+	}
+	for m := range l.membersOf(l.pools.Workers(p.Name())) {
+		if m.Pool().Hooked(m, driver.HookRestore) && dropsSavedOfCopies(m) {
+			e := errdefs.New(errdefs.Conflict, "the SDK of worker %s is too old to give a copy what on_session_save returns; nothing was copied", m.ID())
+			e.Hint = "reload the workers with `snakepit reload`; if their environment has its own SDK, run `snakepit install-sdk` first"
+			return e
+		}
+	}
+	return nil
 }

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from snakepit._tools.toolbox import Tool, Toolbox
 
 CAPABILITY: Final = "tracks_sessions"
+_RESTORES_COPIES: Final = "restores_copies"
 
 
 class _Run(msgspec.Struct, frozen=True):
@@ -43,8 +44,8 @@ class _Answer(msgspec.Struct, frozen=True):
 
 
 def capabilities_of(toolbox: Toolbox) -> tuple[str, ...]:
-    """Gives what Describe says of this."""
-    return (CAPABILITY,) if _has(toolbox, RESTORE) else ()
+    """Gives what Describe says of an adapter with on_session_restore."""
+    return (CAPABILITY, _RESTORES_COPIES) if _has(toolbox, RESTORE) else ()
 
 
 def with_tracking(toolbox: Toolbox) -> Toolbox:
