@@ -23,3 +23,7 @@ func (n *Node) SessionPage(ctx context.Context, q replicated.SessionQuery) ([]dr
 
 // SessionIDs returns the ids of all sessions, which is quicker than Sessions.
 func (n *Node) SessionIDs() map[driver.SessionID]struct{} { return n.machine.SessionIDs() }
+
+// CountUnsaved counts the sessions that have driver.UnsavedKey, and all sessions, as far as this node knows. It reads each
+// session.
+func (n *Node) CountUnsaved() (unsaved, all int) { return n.machine.CountUnsaved() }

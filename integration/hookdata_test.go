@@ -100,6 +100,9 @@ func TestFailedSaveInAStopFailsTheSessionUntilItIsClosedOrItsLossIsAccepted(t *t
 	s.stop(t, syscall.SIGTERM)
 
 	c = dial(t, p.serve(t, adapter, "--workers", "1", "--data-dir", data))
+	if status := p.must(t, "status", "--data-dir", data); !strings.Contains(status, "for 2 of the sessions") || !strings.Contains(status, "accept-loss") {
+		t.Errorf("the status doesn't count two losses:\n%s", status)
+	}
 	cartAt(t, c, "ann").addsTo("milk", "tea")
 	for _, id := range []string{"accepted", "accepted", "closed"} {
 		wantUnsaved(t, c, id)
@@ -113,6 +116,9 @@ func TestFailedSaveInAStopFailsTheSessionUntilItIsClosedOrItsLossIsAccepted(t *t
 		}
 	}
 	p.must(t, "sessions", "close", "closed", "--data-dir", data)
+	if status := p.must(t, "status", "--data-dir", data); strings.Contains(status, "accept-loss") {
+		t.Errorf("the status still tells of a loss:\n%s", status)
+	}
 	cartAt(t, c, "accepted").addsTo("cake")
 	cartAt(t, c, "closed").addsTo("cake")
 }

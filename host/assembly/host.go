@@ -52,6 +52,7 @@ type Host struct {
 	inherited *upgrade.Inheritance // nil: the host doesn't take over from another process
 	audit     *auditLog
 	stranded  strandedSessions
+	unsaved   unsavedSessions
 	upgrader  upgrader
 	activity  activity.Server
 	buffers   putbuffer.Set

@@ -159,6 +159,18 @@ func (m *Machine) Sessions() []*Session {
 	return all
 }
 
+// CountUnsaved counts the sessions that have driver.UnsavedKey, and all sessions. It reads each session.
+func (m *Machine) CountUnsaved() (unsaved, all int) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	for _, s := range m.state.sessions {
+		if _, is := s.Values[driver.UnsavedKey]; is {
+			unsaved++
+		}
+	}
+	return unsaved, len(m.state.sessions)
+}
+
 // Processes lists the records of all processes, in no order.
 func (m *Machine) Processes() []driver.ProcessRecord {
 	m.mu.RLock()

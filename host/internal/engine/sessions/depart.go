@@ -414,7 +414,7 @@ func decodeSaved(result []byte, most int) (saved []byte, err error) {
 	return saved, nil
 }
 
-// logStateLost logs that a session continues without the data that its old home held.
+// logStateLost logs that a session loses the data that its home holds, as in a move or a stop.
 func (l *Lifecycle) logStateLost(id driver.SessionID, home driver.WorkerID, why error) {
-	l.log.Error("a session moves without what its worker holds of it", "session", id, "worker", home, "error", why)
+	l.log.Error("a session loses what its worker holds of it", "session", id, "worker", home, "error", why)
 }
