@@ -582,7 +582,10 @@ def test_unreadable_checkpoint_and_a_cancel_leave_no_dict(host):
     host.save()
     host.drop()
     host.serve = lambda connection: connection.sendall(b"E\0\0\0\7damaged")
-    assert "can't be read: damaged" in host.end(host.start("size")).error.message
+    error = host.end(host.start("size")).error
+    assert "can't be read: damaged" in error.message
+    assert "`snakepit sessions restore BACKUP ID --replace`" in error.hint
+    assert "call again" not in error.hint
     for name in ("size", "snakepit.memory.load"):
         host.serve = lambda connection: (host.lane.cancel(host.lane._next - 2), connection.recv(1))
         assert host.end(host.start(name)).error.reason == "cancelled"

@@ -176,7 +176,10 @@ class Connection:
         if got == b"E":
             why = self._block().decode(errors="replace")
             text = f"the checkpoint of the session's memory can't be read: {why}"
-            hint = "the checkpoint is kept; call again later, or close the session to begin anew"
+            hint = (  # the store's own text says so if another call may help
+                "the checkpoint is kept; if it's damaged or missing, run `snakepit sessions "
+                "restore BACKUP ID --replace`, or close the session to begin anew"
+            )
             raise errors.InternalError(text, hint=hint)
         if got != wanted:
             raise errors.make("protocol", f"the store has sent {bytes(got)!r} for {wanted!r}")
