@@ -38,7 +38,8 @@ func TestCopiesAndBackupsHaveWhatHooksKeepOrSayThatTheyLackIt(t *testing.T) {
 	}
 
 	file := filepath.Join(p.dir, "backup")
-	if out := p.run(t, "cluster", "backup", file, "--data-dir", data); out.code == 0 || !strings.Contains(out.stderr, "1 of 3") {
+	if out := p.run(t, "cluster", "backup", file, "--data-dir", data); out.code == 0 || !strings.Contains(out.stderr, "1 of 3") ||
+		!strings.Contains(out.stderr, "when on_session_save works") {
 		t.Errorf("the backup ends with %d: %s", out.code, out.stderr)
 	}
 	cartAt(t, c, "ann").addsTo("late", "tea", "milk")

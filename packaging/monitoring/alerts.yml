@@ -181,7 +181,7 @@ groups:
         annotations:
           summary: The scheduled backup isn't written.
           description: >-
-            `snakepit status` has the error. Check that backup_dir has room, and that the host's user may write there. If the backup lacks the memory of sessions, bring back their nodes or disks, or close those sessions.
+            `snakepit status` has the error. Check that backup_dir has room, and that the host's user may write there. If the backup lacks the memory of sessions, mend their on_session_save, bring back their nodes or disks, or close those sessions.
 
       - alert: SnakepitJobsOverdue
         expr: snakepit_jobs_oldest_due_seconds > 900

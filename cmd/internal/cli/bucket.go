@@ -43,7 +43,7 @@ func (p *program) backupToBucket(ctx context.Context, url string, asked *snakepi
 		}
 		if r.GetLacks() != "" {
 			e := errdefs.New(errdefs.NotFound, "the backup is written, but lacks %s", r.GetLacks())
-			e.Hint = "a restore takes that memory from an older backup, if one has it; back up again when the nodes or disks are back"
+			e.Hint = "a restore takes that memory from an older backup, if one has it; back up again when on_session_save works for those sessions and their nodes and disks are up"
 			if bucket.IsPassedOver(r.GetLacks()) {
 				e.Hint = "a restore uses this backup only with --backup " + r.GetName() + "; back up again when that is mended"
 			}

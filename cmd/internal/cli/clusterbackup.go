@@ -142,7 +142,7 @@ func (b *backupRun) reportLacking(stderr io.Writer) error {
 	lacking := b.memory.GetLacking()
 	if len(reasons) > 0 {
 		lacks = append(lacks, fmt.Sprintf("the memory of %d of %d sessions: %s", lacking, lacking+b.memory.GetIncluded(), strings.Join(reasons, "; ")))
-		cures = append(cures, "back up again when the nodes or disks of those sessions are back, or close the sessions")
+		cures = append(cures, "back up again when on_session_save works for those sessions and their nodes and disks are up, or close the sessions")
 	} else if lacking > 0 {
 		_, _ = fmt.Fprintf(stderr, "snakepit: sessions whose ctx.session.memory isn't in this backup: %d; --memory includes it\n", lacking)
 	}
