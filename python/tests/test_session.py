@@ -287,7 +287,7 @@ def test_value_that_is_too_large_is_refused() -> None:
         state["a"] = bytes(4093)
         with pytest.raises(errors.PayloadTooLargeError, match="'b' has 4097 bytes") as caught:
             state["b"] = bytes(4094)
-        assert "on_session_save" in caught.value.hint
+        assert "ctx.session.memory" in caught.value.hint
         with pytest.raises(errors.PayloadTooLargeError):
             state.update({str(i): bytes(4000) for i in range(20)})
         with pytest.raises(errors.PayloadTooLargeError):

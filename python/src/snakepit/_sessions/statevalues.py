@@ -28,7 +28,7 @@ def encode(key: object, value: Any) -> bytes:
         raise errors.InvalidArgumentsError(text, path=e.path, hint=e.hint) from None
     if len(data) > MAX_VALUE:
         text = f"the value of {key!r} has {len(data)} bytes, but the limit is {MAX_VALUE}"
-        hint = "keep it elsewhere and only its name here, or give it along by on_session_save"
+        hint = "keep it in ctx.session.memory, or keep it elsewhere and only its name here"
         raise errors.PayloadTooLargeError(text, hint=hint)
     if type(value) not in SCALARS:
         _refuse_unequal(key, value, _values.decode(data))
