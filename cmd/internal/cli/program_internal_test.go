@@ -226,6 +226,13 @@ func TestHostThatDoesNotAnswerIsNamed(t *testing.T) {
 	}
 }
 
+func TestRootCauseHasNoQuoteOrHintOfAWrappedError(t *testing.T) {
+	t.Parallel()
+	if got := rootCause(`desc = "error reading server preface: read: connection reset by peer"; is the host running?`); got != "connection reset by peer" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestCallOnAHostThatDiedMayHaveRun(t *testing.T) {
 	t.Parallel()
 	e := errdefs.New(errdefs.HostUnreachable, "EOF")

@@ -44,6 +44,7 @@ func rootCause(message string) string {
 	if i := strings.LastIndex(message, ": "); i >= 0 {
 		message = message[i+2:]
 	}
+	message, _, _ = strings.Cut(message, `"; `) // A wrapped error has its hint after gRPC's closing quote.
 	message = strings.Trim(message, `"`)
 	if message == "graceful_stop" { // gRPC's word for a server that has closed its connections
 		return "it has stopped, or was upgraded"
