@@ -53,9 +53,8 @@ func (c retryCheck) retryAll(ctx context.Context, filter jobstore.Filter) (int64
 	if err != nil || first == nil {
 		return retried, err
 	}
-	cause := errdefs.Of(first)
-	e := errdefs.New(errdefs.Conflict, "retried %d of the jobs, and skipped %d; the first: %s", retried, skipped, cause.Message)
-	e.Hint = cause.Hint
+	e := errdefs.New(errdefs.Conflict, "retried %d of the jobs, and skipped %d; the first: %s", retried, skipped, errdefs.MessageOf(first))
+	e.Hint = errdefs.Of(first).Hint
 	return retried, e
 }
 
