@@ -127,9 +127,9 @@ func (a *Authority) Sign(request []byte, node string) ([]byte, error) {
 	})
 }
 
-// SignClientAs makes the certificate of a client with a role. It opens the API only.
-// Otherwise it's like [Authority.Sign].
-func (a *Authority) SignClientAs(request []byte, name string, role Role) ([]byte, error) {
+// SignClientAs makes the certificate of a client with a role. It opens the API only. offers are the patterns of the
+// host tools that the client may offer. Otherwise it's like [Authority.Sign].
+func (a *Authority) SignClientAs(request []byte, name string, role Role, offers ...string) ([]byte, error) {
 	if err := names.CheckID("client", name); err != nil {
 		return nil, err
 	}
@@ -138,7 +138,7 @@ func (a *Authority) SignClientAs(request []byte, name string, role Role) ([]byte
 		uris = append(uris, role.uri())
 	}
 	return a.sign(request, &x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, URIs: uris,
+		Subject: pkix.Name{CommonName: name}, URIs: append(uris, grantURIs(offers, time.Now())...),
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	})
 }

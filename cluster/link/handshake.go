@@ -64,6 +64,7 @@ func (l *Link) handle(ctx context.Context, raw net.Conn) {
 		return
 	}
 	t := &trackedConn{Conn: conn, raw: raw, link: l}
+	l.watch(t)
 	if p == protocolJoin {
 		t.closeAfter(joinConnLifetime)
 	}
@@ -103,6 +104,7 @@ func (l *Link) negotiate(ctx context.Context, raw net.Conn) (net.Conn, protocol,
 	}
 	conn := tls.Server(whole, l.cfg.Identity.serverConfig())
 	if err := conn.HandshakeContext(ctx); err != nil {
+		linger(raw)
 		return nil, 0, err
 	}
 	p := protocolByALPN(conn.ConnectionState().NegotiatedProtocol)
@@ -110,6 +112,15 @@ func (l *Link) negotiate(ctx context.Context, raw net.Conn) (net.Conn, protocol,
 		return nil, 0, errdefs.New(errdefs.NodeRemoved, "node %s isn't a member any more", names.Cut(node))
 	}
 	return conn, p, nil
+}
+
+// linger lets a refused peer read the alert that says why. In TLS 1.3 that peer has begun to send already, and closing a
+// connection with unread bytes resets it.
+func linger(raw net.Conn) {
+	const most = 64 << 10
+	if raw.SetReadDeadline(time.Now().Add(lingerTime)) == nil {
+		_, _ = io.CopyN(io.Discard, raw, most) // It ends when the peer has read the alert.
+	}
 }
 
 // preface is what every HTTP/2 client sends first.

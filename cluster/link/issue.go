@@ -80,11 +80,11 @@ func (a *Authority) IssueNode(dir, node string, hosts []string) (Files, error) {
 	return NodeFiles(dir), a.issue(NodeFiles(dir), hosts, func(request []byte) ([]byte, error) { return a.Sign(request, node) })
 }
 
-// IssueClientAs is like [Authority.IssueNode], for a client with a role.
-func (a *Authority) IssueClientAs(dir, name string, role Role) (Files, error) {
+// IssueClientAs is like [Authority.IssueNode], for a client with a role. See [Authority.SignClientAs] for offers.
+func (a *Authority) IssueClientAs(dir, name string, role Role, offers ...string) (Files, error) {
 	f := NodeFiles(dir)
 	f.Certificate, f.Key = filepath.Join(dir, clientFile), filepath.Join(dir, clientKeyFile)
-	return f, a.issue(f, nil, func(request []byte) ([]byte, error) { return a.SignClientAs(request, name, role) })
+	return f, a.issue(f, nil, func(request []byte) ([]byte, error) { return a.SignClientAs(request, name, role, offers...) })
 }
 
 func (a *Authority) issue(f Files, hosts []string, sign func([]byte) ([]byte, error)) error {

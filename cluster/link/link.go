@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/internal/sockets"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -18,6 +19,7 @@ import (
 
 const (
 	handshakeTimeout      = 5 * time.Second       // for a connection's first byte, or its TLS handshake
+	lingerTime            = time.Second           // after a failed TLS handshake
 	acceptRetryDelay      = 50 * time.Millisecond // after a failed accept
 	joinConnLifetime      = 30 * time.Second      // for the whole exchange with a newcomer
 	maxPending            = 256                   // connections that haven't finished their handshake
@@ -40,7 +42,10 @@ type Config struct {
 	// nodes only, where it's told that it was removed. Removed isn't called for a
 	// certificate that names no node. If Removed is nil, no node counts as removed. Removed mustn't block.
 	Removed func(node string) bool
-	Logger  hclog.Logger // if it's nil, nothing is logged
+	// IsRevoked reports whether a client's certificate is revoked. The link closes that client's connections, and leaves it to
+	// the API to refuse its requests until then. If IsRevoked is nil, none is revoked. It mustn't block.
+	IsRevoked func(*access.Certificate) bool
+	Logger    hclog.Logger // if it's nil, nothing is logged
 }
 
 // Link is the port of one node. It accepts and dials every connection between nodes.
@@ -52,6 +57,7 @@ type Link struct {
 	pending     *pendingConns
 
 	dialledNodes sync.Map // the set of those in open that DialNode has made
+	certified    sync.Map // *trackedConn to *certifiedConn
 
 	mu     sync.Mutex // guards the fields below
 	closed bool
@@ -140,7 +146,10 @@ func (l *Link) Run(ctx context.Context) error {
 	var handshakes sync.WaitGroup
 	stop := context.AfterFunc(ctx, func() { _ = l.tcpListener.Close() })
 	defer stop()
+	accepting, end := context.WithCancel(ctx)
+	handshakes.Go(func() { l.recheckAll(accepting) })
 	err := l.accept(ctx, &handshakes)
+	end()
 	l.closeAll()
 	handshakes.Wait()
 	if ctx.Err() != nil {
@@ -190,6 +199,7 @@ func (l *Link) dial(ctx context.Context, p protocol, addr, node string) (net.Con
 		return nil, err
 	}
 	tracked := &trackedConn{Conn: conn, raw: raw, link: l}
+	l.watch(tracked)
 	if p == protocolNode {
 		l.dialledNodes.Store(raw, nil)
 		tracked.release = func() { l.dialledNodes.Delete(raw) }

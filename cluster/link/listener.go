@@ -169,6 +169,7 @@ func (t *trackedConn) Close() error {
 	t.link.mu.Lock()
 	delete(t.link.open, t.raw)
 	t.link.mu.Unlock()
+	t.link.certified.Delete(t)
 	if t.release != nil {
 		t.release()
 	}

@@ -140,13 +140,13 @@ func Credentials() credentials.TransportCredentials { return connCredentials{} }
 
 // Caller is the identity of the peer that made a call. It's a [Stranger] if the server
 // doesn't use [Credentials].
-func Caller(ctx context.Context) Who {
-	p, ok := peer.FromContext(ctx)
-	if !ok {
-		return Who{}
+func Caller(ctx context.Context) Who { return identityOf(ctx).who }
+
+func identityOf(ctx context.Context) (info connIdentity) {
+	if p, ok := peer.FromContext(ctx); ok {
+		info, _ = p.AuthInfo.(connIdentity)
 	}
-	info, _ := p.AuthInfo.(connIdentity)
-	return info.who
+	return info
 }
 
 // connIdentity carries the identity of a connection through gRPC.

@@ -104,8 +104,8 @@ func (h *Host) newAPI() *rpc.Server {
 		Version: h.record.Version, DataDir: h.dirs.Data(), Warnings: h.warnings, Logger: h.logger.Named("rpc"),
 		StopTimeout: h.upgrader.stopTimeout, Settle: h.upgrader.settleHTTP, ReloadConfig: h.ReloadConfig, Reload: h.reloader.reloadWorkers, Overrides: h,
 		MaxClients: h.applied.maxClients(), Credentials: link.Credentials(),
-		MayOperate: func(ctx context.Context) bool { return link.Caller(ctx).MayOperate() },
-		Events:     h.telemetry.History(), Health: h.Health, Audit: h.audit.record, Access: h.tokens.server(h.PageURL),
+		Identify: h.tokens.roster.identify,
+		Events:   h.telemetry.History(), Health: h.Health, Audit: h.audit.record, Access: h.tokens.server(h.PageURL),
 		Deploys: deploy.Server{Reconciler: h.deploys, Who: clientName},
 	}
 	if h.cfg.Successor != nil {

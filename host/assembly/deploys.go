@@ -106,8 +106,5 @@ func awaitDeployedPool(ctx context.Context, engine *host.Host, observe envbuilde
 
 // clientName names the client of a request: by its token, or else by its certificate.
 func clientName(ctx context.Context) string {
-	if p := access.Of(ctx); p != nil {
-		return p.Name
-	}
-	return cmp.Or(link.Caller(ctx).Name, "(local)")
+	return cmp.Or(access.Of(ctx).Owner(), link.Caller(ctx).Name, "(local)")
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/doors/web"
 	"github.com/snakepit-go/snakepit/host/internal/engine/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/logging"
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/internal/discover"
 	"github.com/snakepit-go/snakepit/internal/driver"
@@ -337,5 +338,5 @@ func (h *Host) Invoke(ctx context.Context, req driver.Request) (*host.Call, erro
 	if err := h.refuseEnded(); err != nil {
 		return nil, err
 	}
-	return h.engine.Open(ctx, req)
+	return h.engine.Open(access.With(ctx, access.Trusted()), req)
 }

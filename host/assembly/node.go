@@ -57,6 +57,7 @@ func (h *Host) nodeConfig() node.Config {
 		Dir: h.dirs.Registry(), RunBases: h.dirs.RunBases(), Launcher: h.launcher.Launcher, Logger: h.logger,
 		OnEvent: h.telemetry.ClusterEvent, OnOverrides: h.applied.onOverrides, Upgrading: h.upgrader.upgrading.Load, StopHost: h.stop.begin,
 		Services: h.registerPeerServices, FailingPools: h.failingPools, Reports: h.clusterReports, Evacuate: h.memory.evacuate,
+		IsRevoked: h.tokens.roster.IsRevoked,
 	}
 }
 

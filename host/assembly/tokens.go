@@ -1,13 +1,17 @@
 package assembly
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"sync"
 
+	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
 	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/identity"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/internal/tokens"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -17,6 +21,7 @@ type hostTokens struct {
 	set       *tokens.Set
 	store     *access.Store
 	runsStore bool // false where a listener runs the store itself, or nothing reads it
+	roster    roster
 }
 
 // openTokens joins the token files with the registry's tokens. A node without http_listen does so
@@ -34,10 +39,21 @@ func (h *Host) openTokens() {
 	}
 	h.tokens.set = tokens.Open(tokens.Config{
 		Dir: dir, Store: h.tokens.store, Records: h.registry.Records(), CaughtUp: h.registry.Ready(), IsNode: h.node != nil, Logger: log,
+		AreAllCurrent: func() bool { return h.node == nil || h.registry.Level() >= replicated.FormRules }, HasSessions: h.hasSessionsOf,
+		Issued: func() []access.Certificate {
+			return link.Issued(cmp.Or(h.set.host.TLSDir, h.dirs.InData(defaultTLSFolder)))
+		},
 		OnFileRemoved: func(ctx context.Context, name string) {
 			h.audit.record(ctx, "RemoveAccessTokenFile", rpc.Target{Tokens: []string{name}}, nil)
 		},
 	})
+	h.tokens.roster.tokens.Store(h.tokens.set)
+}
+
+// hasSessionsOf is tokens.Config.HasSessions.
+func (h *Host) hasSessionsOf(ctx context.Context, name string) bool {
+	first, _, _ := h.registry.SessionPage(ctx, replicated.SessionQuery{After: name + "/", Limit: 1}) // After an error, none is known.
+	return len(first) > 0 && strings.HasPrefix(string(first[0].ID), name+"/")
 }
 
 // run keeps the tokens up to date until ctx ends.

@@ -84,15 +84,15 @@ func (c closableConn) isClosed() bool {
 	}
 }
 
-// explain replaces the error of a request that Close has cut off. Errors that the host
-// sent stay.
+// explain replaces the error of a request that Close has cut off, or whose certificate a node has refused. Errors
+// that the host sent stay.
 func (c closableConn) explain(ctx context.Context, err error) error {
 	if err == nil || errors.Is(err, io.EOF) {
 		return err
 	}
 	cutOff := c.isClosed() && ctx.Err() == nil && isLocal(errdefs.Of(err))
 	if !cutOff {
-		return err
+		return explainRefusal(err)
 	}
 	e := errClosed("the request was cut off")
 	e.MayHaveRun = errdefs.MayHaveRun(err)

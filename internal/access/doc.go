@@ -1,5 +1,5 @@
-// Package access says who may do what on a host's HTTP listener: roles, tokens and the limits
-// of each caller. HTTP, MCP, gRPC and the page all ask a [Principal]. golang.org/x/time/rate counts requests.
+// Package access says who may do what on a host: roles, tokens, certificates and the limits of each caller. Every door
+// gives its requests a [Principal], and a request without one has no rights. golang.org/x/time/rate counts requests.
 //
 // # Concurrency
 //

@@ -41,10 +41,22 @@ const (
 	DefaultMaxRequests = 256
 )
 
-// Principal is a caller that has proven who it is. A nil Principal has come by the Unix socket or the
-// cluster's port, which have their own rules: it may do everything.
+// kind says how a principal has proven who it is.
+type kind uint8
+
+const (
+	bearer  kind = iota // a token, a JWT, a browser's login or a certificate at the port of http_listen
+	client              // a client's certificate at the cluster's port
+	trusted             // see Trusted
+)
+
+// Principal is a caller that has proven who it is. A nil Principal has no rights.
 type Principal struct {
 	Token
+
+	kind        kind
+	certificate *Certificate // nil: it has shown none at the cluster's port
+	roster      Roster       // set with certificate
 
 	limiter *rate.Limiter // nil: no limit
 	running atomic.Int64
@@ -52,6 +64,7 @@ type Principal struct {
 	// suspended is set while the token's file can't be read. The principal stays valid meanwhile.
 	suspended    atomic.Bool
 	subject      *quota.Subject // nil: the principal isn't a JWT's
+	retiresAt    atomic.Int64   // in nanoseconds since 1970; zero: its secret isn't the former one of a rotated token
 	lastIdentity atomic.Pointer[encodedIdentity]
 }
 
@@ -73,6 +86,32 @@ func NewSubject(t Token, s quota.Subject) *Principal {
 	return p
 }
 
+// Trusted makes a principal that may do everything: the host itself and its workers, the program that embeds it, a user of
+// its Unix sockets, another node, and any client of a port that the knob cluster_insecure has opened.
+func Trusted() *Principal {
+	p := NewPrincipal(Token{Role: Admin})
+	p.kind = trusted
+	return p
+}
+
+// IsBearer reports whether the principal has come by the port of http_listen.
+func (p *Principal) IsBearer() bool { return p != nil && p.kind == bearer }
+
+// IsClient reports whether the principal has a client's certificate of the cluster, and not an operator's.
+func (p *Principal) IsClient() bool { return p != nil && p.kind == client }
+
+// Owner returns the name to which a bearer's jobs and tasks belong. It's empty for other principals, whose jobs have no owner.
+func (p *Principal) Owner() string {
+	if !p.IsBearer() {
+		return ""
+	}
+	return p.Name
+}
+
+func errNoPrincipal() error {
+	return errdefs.New(errdefs.PermissionDenied, "the request has no identity, and so no rights")
+}
+
 type principalKey struct{}
 
 // With returns a context that carries the principal p.
@@ -86,9 +125,19 @@ func Of(ctx context.Context) *Principal {
 	return p
 }
 
-// Valid fails once the token has expired or was revoked.
+// Valid fails once the token or the certificate has expired or was revoked.
 func (p *Principal) Valid() error {
 	switch {
+	case p == nil:
+		return errNoPrincipal()
+	case p.certificate != nil:
+		return p.checkCertificate()
+	case p.Suspended:
+		e := errdefs.New(errdefs.Unauthenticated, "the token comes from a restored backup, and is suspended")
+		e.Hint = "an operator accepts it again by `snakepit token confirm " + p.Name + "`"
+		return e
+	case p.retiresAt.Load() != 0 && time.Now().UnixNano() >= p.retiresAt.Load():
+		return Unauthenticated("the token was rotated, and this is its former secret")
 	case p.revoked.Load():
 		return Unauthenticated("the token was revoked")
 	case p.subject != nil && p.subject.Withdrawn.Load():
@@ -148,8 +197,12 @@ func (p *Principal) Leave() {
 // Has reports whether the principal's role includes the given role.
 func (p *Principal) Has(role Role) bool {
 	switch {
-	case p == nil, role == Any, p.Role == Admin:
+	case p == nil:
+		return false
+	case role == Any, p.Role == Admin:
 		return true
+	case p.kind == client:
+		return role == Read || role == Call
 	case p.Role == Operate:
 		return role != Admin
 	case role == Read && p.subject != nil:
@@ -160,8 +213,11 @@ func (p *Principal) Has(role Role) bool {
 
 // Require fails with permission_denied unless the principal has the role.
 func (p *Principal) Require(role Role) error {
-	if p.Has(role) {
+	switch {
+	case p.Has(role):
 		return nil
+	case p == nil:
+		return errNoPrincipal()
 	}
 	return errdefs.New(errdefs.PermissionDenied, "token %s has the role %s, and this needs %s", p.Name, p.Role, role)
 }
@@ -171,14 +227,11 @@ func (p *Principal) Require(role Role) error {
 // The status and the plain lists of workers and sessions still show such a token every pool, if it has the role
 // operate.
 func (p *Principal) HasPool(pool string) bool {
-	return p == nil || len(p.Pools) == 0 || slices.Contains(p.Pools, pool)
+	return p != nil && (len(p.Pools) == 0 || slices.Contains(p.Pools, pool))
 }
 
 // Sees reports whether the principal may know of a tool.
 func (p *Principal) Sees(t driver.OfferedTool) bool {
-	if p == nil {
-		return true
-	}
 	return p.HasPool(t.Pool) && Matches(p.Tools, t.Name)
 }
 
@@ -194,24 +247,34 @@ func Matches(patterns []string, name string) bool {
 // Own returns the name under which the host knows a session or call id of the principal: the token's
 // name is put in front. An operator of all pools gets no prefix, and so can name other callers' ids.
 // A JWT always gets its prefix, so that its subject shares nothing, whichever role it has today.
+// Only a bearer has a prefix; see also [Principal.CheckReach].
 func (p *Principal) Own(id string) string {
+	if p == nil {
+		return "(nobody)/" + id
+	}
 	operatesAllPools := p.Has(Operate) && p.HasPool("")
-	isJWT := p != nil && p.subject != nil
-	if id == "" || (operatesAllPools && !isJWT) {
+	if id == "" || p.kind != bearer || (operatesAllPools && p.subject == nil) {
 		return id
 	}
 	return p.Name + "/" + id
 }
 
-// Admit refuses a call that the principal may not make. Otherwise it rewrites the request, so that it
+// Admit refuses a call that the principal may not make. Otherwise it rewrites a bearer's request, so that it
 // names only the principal's own sessions and ids, and gets results in the declared form. The function tools lists a pool's tools.
 func (p *Principal) Admit(r *driver.Request, tools func(pool string) []driver.OfferedTool) error {
 	return p.admit(r, "", tools)
 }
 
 func (p *Principal) admit(r *driver.Request, address string, tools func(pool string) []driver.OfferedTool) error {
-	if p == nil {
+	switch {
+	case p == nil:
+		return errNoPrincipal()
+	case p.kind == trusted:
 		return nil
+	case toolhints.IsRelay(r.Tool):
+		return errdefs.New(errdefs.PermissionDenied, "only workers may call the tool by which they reach MCP's clients")
+	case p.kind == client:
+		return p.CheckReach(string(r.Session), r.CallID)
 	}
 	r.Caller, r.Declared = p.Name, true
 	r.Identity = p.identityAt(address)
@@ -223,9 +286,6 @@ func (p *Principal) admit(r *driver.Request, address string, tools func(pool str
 	mayRun := calls.OpOf(r).MayRun() && r.Tool != jobwire.Tool // A job's own tool is admitted when the job is submitted.
 	if mayRun && (!p.HasPool(r.Pool) || !Matches(p.Tools, r.Tool)) {
 		return errdefs.New(errdefs.PermissionDenied, "token %s is narrowed to other pools or tools", p.Name)
-	}
-	if toolhints.IsRelay(r.Tool) {
-		return errdefs.New(errdefs.PermissionDenied, "only workers may call the tool by which they reach MCP's clients")
 	}
 	return p.Require(Call)
 }
@@ -242,14 +302,17 @@ func (p *Principal) poolOf(tool string, tools func(pool string) []driver.Offered
 	return p.Pools[last]
 }
 
+// ReadsTexts reports whether the principal gets the texts of exceptions. A client's certificate is for the owner's own programs.
+func (p *Principal) ReadsTexts() bool { return p.Has(Operate) || p.IsClient() }
+
 // Redact removes from an error what only operators may read: code, a worker's log, and the text of an
 // unexpected exception. That text goes to the [conceal.Log] of ctx.
 func (p *Principal) Redact(ctx context.Context, err error) error {
-	if err == nil || p.Has(Operate) {
+	if err == nil || p.ReadsTexts() {
 		return err
 	}
 	e := conceal.Of(ctx).Error(err)
-	if e.Reason == errdefs.ToolNotFound && len(p.Pools)+len(p.Tools) > 0 {
+	if e.Reason == errdefs.ToolNotFound && (p == nil || len(p.Pools)+len(p.Tools) > 0) {
 		e.Hint = "" // it names other tools
 	}
 	return e

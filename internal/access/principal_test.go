@@ -46,7 +46,7 @@ func TestEachRoleIncludesWhatTheManualSays(t *testing.T) {
 
 func TestCallerOnTheSocketMayDoEverythingUnderItsOwnNames(t *testing.T) {
 	t.Parallel()
-	p := access.Of(t.Context())
+	p := access.Trusted()
 	want := driver.Request{Tool: "any", Session: "s", CallID: "c", Caller: "me"}
 	got := want
 	if err := p.Admit(&got, toolsOf); err != nil || !cmp.Equal(got, want) {
@@ -54,6 +54,19 @@ func TestCallerOnTheSocketMayDoEverythingUnderItsOwnNames(t *testing.T) {
 	}
 	if !p.Has(access.Admin) || !p.HasPool("any") || !p.Sees(toolsOf("any")[0]) || p.Own("s") != "s" {
 		t.Error("it lacks a right")
+	}
+}
+
+func TestRequestWithoutAPrincipalHasNoRights(t *testing.T) {
+	t.Parallel()
+	p := access.Of(t.Context())
+	for _, err := range []error{p.Admit(&driver.Request{Tool: "any"}, toolsOf), p.Valid(), p.Require(access.Any), p.CheckReach(), p.CheckOffer("any")} {
+		if errdefs.ReasonOf(err) != errdefs.PermissionDenied {
+			t.Errorf("got %v", err)
+		}
+	}
+	if p.Has(access.Any) || p.HasPool("any") || p.Sees(toolsOf("any")[0]) || p.Own("s") == "s" || p.Reaches("s") || p.ReadsTexts() {
+		t.Error("it has a right")
 	}
 }
 
@@ -210,7 +223,7 @@ func TestCallerReadsAnExceptionsTypeAndNoTextCodeOrLog(t *testing.T) {
 
 func TestOperatorReadsTheWholeError(t *testing.T) {
 	t.Parallel()
-	for _, p := range []*access.Principal{nil, principal(access.Operate), principal(access.Admin)} {
+	for _, p := range []*access.Principal{access.Trusted(), principal(access.Operate), principal(access.Admin)} {
 		if got := errdefs.Of(p.Redact(t.Context(), failure())); got.Diagnosis == nil || got.Exit == nil || got.Exception.Traceback == "" {
 			t.Errorf("got %#v", got)
 		}

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 const (
@@ -137,10 +139,33 @@ func (s *Store) follow(r *reading) {
 		p.suspended.Store(!certain[key])
 		now[key] = p
 	}
+	for _, t := range accepted {
+		if key := t.Former.Hash; key != "" && now[key] == nil {
+			now[key] = formerPrincipal(t, before[key])
+			now[key].suspended.Store(!certain[keyOf(t)])
+		}
+	}
 	s.known.Store(&now)
 	for key, p := range before {
 		p.revoked.Store(now[key] != p)
 	}
+}
+
+// formerPrincipal returns the principal of a rotated token's former secret. That stays old, with its logins and its MCP sessions,
+// unless the token's rights have changed.
+func formerPrincipal(t Token, old *Principal) *Principal {
+	former := t.Former
+	t.Hash, t.Former = former.Hash, FormerSecret{}
+	p := NewPrincipal(t)
+	if old != nil {
+		rights := p.Token
+		rights.Expires, rights.Former = old.Expires, old.Former
+		if reflect.DeepEqual(old.Token, rights) {
+			p = old
+		}
+	}
+	p.retiresAt.Store(former.Until.UnixNano())
+	return p
 }
 
 // keyOf returns what a request shows of a token: the hash of its secret, or its certificate's name.
@@ -166,13 +191,17 @@ func (s *Store) ByCertificate(ctx context.Context, name string) (*Principal, err
 	return s.find(ctx, keyOf(Token{Name: name, Certificate: true}), "no token with --certificate has the certificate's common name")
 }
 
-// ByName finds the token with a name, and fails as [Store.BySecret] does. It doesn't block.
+// ByName finds the token with a name, and fails as [Store.BySecret] does. It doesn't block. A suspended token fails with
+// host_unreachable, since it may be valid again soon.
 func (s *Store) ByName(name string) (found *Principal, err error) {
 	err = Unauthenticated("this host doesn't know the token")
 	for _, p := range *s.known.Load() {
 		if p.Name == name && err != nil {
 			found, err = p, cmp.Or(p.Valid(), p.refuseSuspended())
 		}
+	}
+	if found != nil && found.Suspended {
+		err = errdefs.New(errdefs.HostUnreachable, "token %s is suspended until `snakepit token confirm %s`", name, name)
 	}
 	return found, err
 }

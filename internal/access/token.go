@@ -34,6 +34,16 @@ type Token struct {
 	Expires     time.Time `json:"expires,omitzero" doc:"when it ends; absent: never"`
 	Hash        string    `json:"sha256,omitempty" doc:"the SHA-256 hash of its secret"`
 	Certificate bool      `json:"certificate,omitempty" doc:"it has no secret, and is for the client certificate with its name"`
+	// Former is new in format 2 of a token's file, which only a rotated token has.
+	Former FormerSecret `json:"former,omitzero" doc:"the secret before the last rotation"`
+	// Suspended says that the token comes from a backup, and isn't confirmed yet. No file has it.
+	Suspended bool `json:"suspended,omitempty" doc:"it comes from a restored backup, and is refused until it's confirmed"`
+}
+
+// FormerSecret is the secret that a rotation has replaced.
+type FormerSecret struct {
+	Hash  string    `json:"sha256" doc:"its SHA-256 hash"`
+	Until time.Time `json:"until" doc:"when it ends"`
 }
 
 func hashOf(secret string) string {
@@ -82,7 +92,7 @@ func Create(dir string, t Token) (secret string, err error) {
 
 // Mint checks a token, and returns it with the hash of a new secret. It stores nothing.
 func Mint(t Token) (_ Token, secret string, err error) {
-	t.Hash = ""
+	t.Hash, t.Former, t.Suspended = "", FormerSecret{}, false
 	if !t.Certificate {
 		secret = "spk_" + rand.Text() + rand.Text()
 		t.Hash = hashOf(secret)
@@ -91,7 +101,12 @@ func Mint(t Token) (_ Token, secret string, err error) {
 }
 
 // Write stores a token of [Mint] as a file. It fails with exists if the name has a file.
-func Write(dir string, t Token) error {
+func Write(dir string, t Token) error { return write(dir, t, os.Link) }
+
+// Replace is [Write] for a token that has a file already. No reader finds the file missing.
+func Replace(dir string, t Token) error { return write(dir, t, os.Rename) }
+
+func write(dir string, t Token, place func(from, to string) error) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
@@ -103,8 +118,8 @@ func Write(dir string, t Token) error {
 	if err := errors.Join(json.NewEncoder(f).Encode(t), f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	if err = os.Link(f.Name(), filepath.Join(dir, t.Name+".json")); errors.Is(err, fs.ErrExist) {
-		return errdefs.New(errdefs.Exists, "there is a token %s already: revoke it, or choose another name", t.Name)
+	if err = place(f.Name(), filepath.Join(dir, t.Name+".json")); errors.Is(err, fs.ErrExist) {
+		return errdefs.New(errdefs.Exists, "there is a token %s already: rotate it, or choose another name", t.Name)
 	}
 	return err
 }

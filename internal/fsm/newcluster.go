@@ -6,6 +6,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/fsm/tables"
+	"github.com/snakepit-go/snakepit/internal/replicated"
 )
 
 // clusterLevel is the lowest level at which a snapshot has the cluster's id.
@@ -22,6 +23,7 @@ func (s *state) beginAnew(cluster string, generation uint64) {
 	s.origins = origins{}
 	s.offers, s.toolSets = map[string]*offer{}, map[Sum]*toolSet{}
 	s.tokens = map[Sum]*Token{} // they're older than a backup, and would be good for another day
+	s.records.Move(replicated.Tokens, replicated.SuspendedTokens)
 	for name, row := range s.sessions {
 		homeless := *row
 		homeless.Owner, homeless.Home = Owner{}, ""

@@ -134,6 +134,7 @@ type New struct {
 type Filter struct {
 	State          jobwire.State
 	Owner, Session string
+	IsUnowned      bool // only the jobs without an owner
 	Tool           string
 	Prefix         string // of the id
 	Since, Until   int64  // the job has ended or is due in between

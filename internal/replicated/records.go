@@ -18,6 +18,12 @@ const (
 	AnyVersion uint64 = math.MaxUint64 // whatever is there
 )
 
+// The tables that a restore knows. It moves the records of Tokens to SuspendedTokens, since a backup lacks later revocations.
+const (
+	Tokens          = "tokens"
+	SuspendedTokens = "suspended-tokens"
+)
+
 // Record is one value of a table.
 type Record struct {
 	Key     string

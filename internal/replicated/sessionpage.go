@@ -11,6 +11,8 @@ type SessionQuery struct {
 	Search string // a part of the id, in upper or lower case
 	After  string // the last id of the page before
 	Limit  int    // zero: no limit
+	// Shows says which sessions the asker may know of; nil: all.
+	Shows func(id string) bool
 }
 
 // SessionCounts tell where a page lies among the sessions that fit a query's Pool and Search.
@@ -26,6 +28,9 @@ func SelectPage[Row any](rows []Row, q SessionQuery, describe func(Row) (id, poo
 	for _, row := range rows {
 		id, pool := describe(row)
 		if (q.Pool != "" && pool != q.Pool) || (search != "" && !strings.Contains(strings.ToLower(id), search)) {
+			continue
+		}
+		if q.Shows != nil && !q.Shows(id) {
 			continue
 		}
 		n.Total++

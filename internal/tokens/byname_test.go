@@ -50,7 +50,7 @@ func TestCertificateGetsRightsAgainWithoutTheRegistry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := twoNodes(t)
 		grant := func(on tokens.Admin, role access.Role) {
-			_, err := on.Create(t.Context(), access.Token{Name: "shop", Role: role, Certificate: true, Expires: time.Now().Add(time.Hour)})
+			_, err := on.Create(t.Context(), heir(access.Token{Name: "shop", Role: role, Certificate: true, Expires: time.Now().Add(time.Hour)}))
 			check(t, err)
 		}
 		want := func(n *node, role access.Role) {

@@ -21,17 +21,25 @@ const spreadTime = 60 * time.Millisecond
 
 // Create implements [Admin]. If the registry can't be written now, the token works on this node,
 // and reaches the others later.
-func (s *Set) Create(ctx context.Context, t access.Token) (out Outcome, err error) {
-	if t, out.Secret, err = access.Mint(t); err != nil {
+func (s *Set) Create(ctx context.Context, n New) (out Outcome, err error) {
+	var t access.Token
+	if t, out.Secret, err = access.Mint(n.Token); err != nil {
 		return Outcome{}, err
 	}
+	defer s.readTables() // The state notes the name.
 	s.readTables()
 	files := s.removeRevokedFiles()
 	known := s.state.Load()
-	if _, hasFile := named(files, t.Name); hasFile {
+	_, isShared := known.Shared[t.Name]
+	_, isSuspended := known.Suspended[t.Name]
+	if _, hasFile := named(files, t.Name); hasFile || isSuspended {
 		return Outcome{}, nameTaken(t.Name)
 	}
-	if _, isShared := known.Shared[t.Name]; s.cfg.IsNode && !isShared {
+	hasData := func(name string) bool { return known.hasHad(name) || s.cfg.HasSessions(ctx, name) }
+	if err := checkName(n, isShared, hasData); err != nil {
+		return Outcome{}, err
+	}
+	if s.cfg.IsNode && !isShared {
 		out.Warning, err = s.shareAndTie(ctx, entry{ID: idOf(t), Made: known.now(t.Name), Token: t})
 		s.spread(ctx)
 		if errdefs.ReasonOf(err) != errdefs.Exists { // Otherwise another node has just taken the name.
@@ -98,16 +106,21 @@ func (s *Set) Revoke(ctx context.Context, name string) (Outcome, error) {
 		e.Hint = "check the name; a node that has its own token of that name revokes it as soon as it hears of this"
 		return Outcome{}, e
 	case err != nil:
-		cause := errdefs.Of(err)
-		e := errdefs.New(cause.Reason, "token %s is revoked on this node, but other nodes may still accept it: %s", name, cause.Message)
-		e.Hint = "this node tells the others as soon as it can; revoke the token on a node that has a majority too"
-		if unsaved := s.save(); unsaved != nil {
-			e.Hint = "revoke the token on a node that has a majority, because " + unsaved.Error()
-		}
-		return Outcome{}, e
+		return Outcome{}, s.onlyRevokedHere("token "+name, err)
 	}
 	s.spread(ctx)
 	return Outcome{Shared: s.cfg.IsNode}, nil
+}
+
+// onlyRevokedHere explains the error of a revocation's write to the registry.
+func (s *Set) onlyRevokedHere(what string, err error) error {
+	cause := errdefs.Of(err)
+	e := errdefs.New(cause.Reason, "%s is revoked on this node, but other nodes may still accept it: %s", what, cause.Message)
+	e.Hint = "this node tells the others as soon as it can; revoke it on a node that has a majority too"
+	if unsaved := s.save(); unsaved != nil {
+		e.Hint = "revoke it on a node that has a majority, because " + unsaved.Error()
+	}
+	return e
 }
 
 // removeFile ends a token on this node alone.

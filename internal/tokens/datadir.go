@@ -27,15 +27,21 @@ func (d DataDir) file(name string) string { return filepath.Join(d.Folder(), nam
 const NotShared = "the node doesn't answer, so the token is this node's own: once the node serves, `snakepit token import` gives it to the cluster"
 
 // Create implements [Admin]. The token is a file of this node.
-func (d DataDir) Create(_ context.Context, t access.Token) (out Outcome, err error) {
+func (d DataDir) Create(_ context.Context, n New) (out Outcome, err error) {
 	s, err := d.load()
 	if err != nil {
 		return out, err
 	}
-	if t, out.Secret, err = access.Mint(t); err != nil {
+	var t access.Token
+	if t, out.Secret, err = access.Mint(n.Token); err != nil {
 		return Outcome{}, err
 	}
-	if _, found := s.Shared[t.Name]; found {
+	_, isShared := s.Shared[t.Name]
+	_, noFile := os.Stat(d.file(t.Name))
+	if err := checkName(n, isShared || noFile == nil, s.hasHad); err != nil {
+		return Outcome{}, err
+	}
+	if isShared {
 		out, err = s.writeNamesake(t, out.Secret)
 		if out.Shared { // The cluster may have revoked its token since this node stopped.
 			out = Outcome{Warning: NotShared}
@@ -74,6 +80,12 @@ func (d DataDir) Revoke(_ context.Context, name string) (out Outcome, err error)
 func (d DataDir) Import(context.Context, []string) error {
 	e := errdefs.New(errdefs.HostUnreachable, "no host that can share tokens answers in %s", d)
 	e.Hint = "start the node, let it join, or upgrade it, and import again"
+	return e
+}
+
+func (d DataDir) errNoHost(action string) error {
+	e := errdefs.New(errdefs.HostUnreachable, "no host that can %s answers in %s", action, d)
+	e.Hint = "start the host, and run the command again"
 	return e
 }
 

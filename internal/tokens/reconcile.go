@@ -58,7 +58,8 @@ func (s *Set) reconcile(ctx context.Context) (done bool) {
 		trouble = append(trouble, "tokens were made or revoked on this node, and the other nodes don't know yet: "+errdefs.Of(err).Message)
 	}
 	s.trouble.Store(&trouble)
-	return errors.Join(saveErr, err, s.tables.sweep(ctx, s.state.Load())) == nil
+	known := s.state.Load()
+	return errors.Join(saveErr, err, s.tables.sweep(ctx, known), s.tables.sweepSuspended(ctx, known), s.publishCertificates(ctx)) == nil
 }
 
 // takeInbox stores the revocations that commands have left in the data directory.
@@ -188,7 +189,7 @@ func (s *Set) brokenFiles(files []access.Token) []string {
 	return nil
 }
 
-// publish writes the revocations and the tied tokens that the registry lacks.
+// publish writes the revocations, the tied tokens and the names that the registry lacks.
 func (s *Set) publish(ctx context.Context, files []access.Token) error {
 	s.readTables()
 	known := s.state.Load()
@@ -203,7 +204,7 @@ func (s *Set) publish(ctx context.Context, files []access.Token) error {
 			return err
 		}
 	}
-	return nil
+	return s.publishNames(ctx)
 }
 
 // publishFile makes the registry follow a tied file, unless the registry has a later edit of that file.

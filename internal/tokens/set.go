@@ -23,6 +23,12 @@ type Config struct {
 	CaughtUp <-chan struct{} // closed once Records is at least as new as at the host's last end
 	IsNode   bool            // false: the host is by itself, and its new tokens are only files
 	Logger   hclog.Logger
+	// AreAllCurrent reports whether all nodes know rotated tokens and revoked certificates.
+	AreAllCurrent func() bool
+	// HasSessions reports whether the id of any session begins with a name and a slash.
+	HasSessions func(ctx context.Context, name string) bool
+	// Issued lists the certificates that the authority in this node's folder has made.
+	Issued func() []access.Certificate
 	// OnFileRemoved is called when the removal of a token's file has revoked the token.
 	OnFileRemoved func(ctx context.Context, name string)
 }
@@ -34,7 +40,10 @@ type Set struct {
 	state   atomic.Pointer[state]
 	changed chan struct{} // capacity 1: the state or the files have changed
 	trouble atomic.Pointer[[]string]
-	filing  sync.Mutex // held while token files are judged and then written or removed
+
+	present  atomic.Pointer[map[string]bool] // the names of the store's tokens, which the state gets a moment later
+	unlisted sync.Map                        // serial number to access.Certificate, for those that the registry lacks
+	filing   sync.Mutex                      // held while token files are judged and then written or removed
 
 	updating sync.Mutex // held while the state is replaced and saved; guards saved
 	saved    *state     // what the disk has; nil: it isn't known
@@ -64,10 +73,12 @@ func (s *Set) Run(ctx context.Context) {
 	caughtUp := s.cfg.CaughtUp
 	for ctx.Err() == nil {
 		shared, revoked := s.tables.Changed(sharedTable), s.tables.Changed(revokedTable)
+		used := s.tables.Changed(namesTable)
 		s.readTables()
 		select {
 		case <-shared:
 		case <-revoked:
+		case <-used:
 		case <-caughtUp:
 			caughtUp = nil
 			s.wake()
@@ -77,7 +88,9 @@ func (s *Set) Run(ctx context.Context) {
 }
 
 // Warnings lists what an operator should see to, one sentence each. It doesn't block.
-func (s *Set) Warnings() []string { return *s.trouble.Load() }
+func (s *Set) Warnings() []string {
+	return append(s.state.Load().suspensionWarnings(), *s.trouble.Load()...)
+}
 
 // List implements [Admin].
 func (s *Set) List(context.Context) ([]Listed, error) {
@@ -90,10 +103,21 @@ func (s *Set) List(context.Context) ([]Listed, error) {
 func (s *Set) readTables() {
 	s.update(func(next *state) {
 		next.IsNode = s.cfg.IsNode
+		ended := s.tables.revocations() // A rotated token is revoked only after its successor is written, so this comes first.
 		if s.isCaughtUp() {
-			next.Shared = s.tables.entries()
+			next.Suspended = s.tables.entries(replicated.SuspendedTokens)
+			next.Shared = s.tables.entries(sharedTable)
+			next.dropSettled()
 		}
-		next.revoke(s.tables.revocations())
+		for _, e := range next.Shared {
+			if former := e.Token.Former; former.Hash != "" {
+				ended.add(idOf(access.Token{Hash: former.Hash}), e.Token.Expires)
+			}
+		}
+		for _, r := range s.tables.List(namesTable) {
+			next.Names[r.Key] = true
+		}
+		next.revoke(ended)
 		maps.DeleteFunc(next.Revoked, func(token id, expires time.Time) bool {
 			_, isReplaced := next.successor(token)
 			return isReplaced || isObsolete(expires)
@@ -115,6 +139,7 @@ func (s *Set) update(change func(next *state)) {
 	s.updating.Lock()
 	before := s.state.Load()
 	next := before.clone()
+	maps.Copy(next.Names, *s.present.Load())
 	change(next)
 	if !reflect.DeepEqual(before, next) {
 		s.install(next)
@@ -141,10 +166,12 @@ func (s *Set) save() error {
 func (s *Set) install(next *state) {
 	s.state.Store(next)
 	s.cfg.Store.Accept(func(files []access.Token) (all []access.Token) {
-		s.wake()
+		defer s.wake()
+		present := map[string]bool{}
 		for _, t := range next.list(files) {
-			all = append(all, t.Token)
+			all, present[t.Name] = append(all, t.Token), true
 		}
+		s.present.Store(&present)
 		return all
 	})
 }

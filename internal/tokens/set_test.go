@@ -73,7 +73,8 @@ func (n *node) start(t *testing.T, registry replicated.RecordStore) {
 	n.link, n.store = &link{RecordStore: registry}, access.NewStore(n.dir.Folder(), func(error) {})
 	n.Set = tokens.Open(tokens.Config{
 		Dir: n.dir, Store: n.store, Records: n.link, CaughtUp: caughtUp, IsNode: true,
-		Logger: hclog.NewNullLogger(), OnFileRemoved: func(context.Context, string) {},
+		Logger: hclog.NewNullLogger(), OnFileRemoved: func(context.Context, string) {}, AreAllCurrent: func() bool { return true },
+		HasSessions: func(context.Context, string) bool { return false }, Issued: func() []access.Certificate { return nil },
 	})
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
@@ -97,9 +98,12 @@ func twoNodes(t *testing.T) (a, b *node) {
 	return a, b
 }
 
+// heir is a token that may take a used name.
+func heir(t access.Token) tokens.New { return tokens.New{Token: t, Inherits: true} }
+
 func create(t *testing.T, on tokens.Admin) string {
 	t.Helper()
-	out, err := on.Create(t.Context(), access.Token{Name: "shop", Role: access.Call})
+	out, err := on.Create(t.Context(), heir(access.Token{Name: "shop", Role: access.Call}))
 	check(t, err)
 	return out.Secret
 }
@@ -134,7 +138,7 @@ func TestRevokedTokenLeavesItsNameFreeOnEveryNode(t *testing.T) {
 		a, b := twoNodes(t)
 		first := create(t, a)
 		wantRoles(t, first, "call call", a, b)
-		if _, err := a.Create(t.Context(), access.Token{Name: "shop", Role: access.Admin}); errdefs.ReasonOf(err) != errdefs.Exists {
+		if _, err := a.Create(t.Context(), heir(access.Token{Name: "shop", Role: access.Admin})); errdefs.ReasonOf(err) != errdefs.Exists {
 			t.Errorf("the same name: %v", err)
 		}
 		revoke(t, b, "")
@@ -273,10 +277,10 @@ func TestRevokedCertificateGetsOnlyItsNewRights(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := twoNodes(t)
 		old := access.Token{Name: "shop", Role: access.Admin, Certificate: true}
-		_, err := a.Create(t.Context(), old)
+		_, err := a.Create(t.Context(), heir(old))
 		check(t, err)
 		revoke(t, b, "")
-		_, err = a.Create(t.Context(), access.Token{Name: "shop", Role: access.Read, Certificate: true})
+		_, err = a.Create(t.Context(), heir(access.Token{Name: "shop", Role: access.Read, Certificate: true}))
 		check(t, errors.Join(err, access.Write(b.dir.Folder(), old)))
 		check(t, os.Chtimes(b.file(), time.Now(), time.Now()))
 		_, _ = b.store.Files()
@@ -293,7 +297,7 @@ func TestRevokedCertificateGetsOnlyItsNewRights(t *testing.T) {
 func TestExpiredTokensAndTheirOldRevocationsLeaveTheRegistry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := twoNodes(t)
-		out, err := a.Create(t.Context(), access.Token{Name: "shop", Role: access.Call, Expires: time.Now().Add(-48 * time.Hour)})
+		out, err := a.Create(t.Context(), heir(access.Token{Name: "shop", Role: access.Call, Expires: time.Now().Add(-48 * time.Hour)}))
 		check(t, err)
 		_, err = a.link.Put(t.Context(), "revoked-tokens", "old", []byte("1999-01-01T00:00:00Z"), replicated.Absent)
 		check(t, err)
@@ -311,7 +315,7 @@ func TestCertificateThatTwoNodesWereGivenSettlesOnOneFile(t *testing.T) {
 		a, b := twoNodes(t)
 		for n, role := range map[*node]access.Role{a: access.Read, b: access.Admin} {
 			n.link.fault.Store(errdefs.New(errdefs.NoQuorum, "not now"))
-			_, err := n.Create(t.Context(), access.Token{Name: "shop", Role: role, Certificate: true})
+			_, err := n.Create(t.Context(), heir(access.Token{Name: "shop", Role: role, Certificate: true}))
 			check(t, err)
 		}
 		for _, n := range []*node{a, b} {
@@ -332,7 +336,7 @@ func TestCertificateThatTwoNodesWereGivenSettlesOnOneFile(t *testing.T) {
 func TestRevocationLastsAsLongAsTheLongestLivedCopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := twoNodes(t)
-		_, err := a.Create(t.Context(), access.Token{Name: "shop", Role: access.Call, Certificate: true, Expires: time.Now().Add(time.Hour)})
+		_, err := a.Create(t.Context(), heir(access.Token{Name: "shop", Role: access.Call, Certificate: true, Expires: time.Now().Add(time.Hour)}))
 		check(t, errors.Join(err, access.Write(b.dir.Folder(), access.Token{Name: "shop", Role: access.Call, Certificate: true})))
 		revoke(t, b, "")
 		if until := string(a.link.List("revoked-tokens")[0].Value); until != (time.Time{}).Format(time.RFC3339) {
@@ -353,7 +357,7 @@ func TestExpiredCertificateIsNotTakenForItsRenewal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := twoNodes(t)
 		for i, want := range []errdefs.Reason{"", errdefs.Exists} {
-			_, err := []*node{a, b}[i].Create(t.Context(), access.Token{Name: "shop", Role: access.Call, Certificate: true, Expires: time.Now().Add(time.Second)})
+			_, err := []*node{a, b}[i].Create(t.Context(), heir(access.Token{Name: "shop", Role: access.Call, Certificate: true, Expires: time.Now().Add(time.Second)}))
 			if errdefs.ReasonOf(err) != want {
 				t.Errorf("got %v, want %q", err, want)
 			}

@@ -39,6 +39,11 @@ type entry struct {
 	Edits uint64 `json:"edits,omitempty"`
 }
 
+// succeeds reports whether a rotation has made e of old.
+func (e entry) succeeds(old entry) bool {
+	return e.Token.Former.Hash != "" && e.Token.Former.Hash == old.Token.Hash
+}
+
 // revocations has, for each revoked token, the time from which no node accepts it anyway; zero: never.
 type revocations map[id]time.Time
 
@@ -75,14 +80,19 @@ type state struct {
 	// doesn't make their tokens younger.
 	Dated map[id]moment `json:"dated"`
 
+	Names     map[string]bool  `json:"names,omitempty"`     // all that a token has had
+	Suspended map[string]entry `json:"suspended,omitempty"` // the tokens of a restored backup, by name
+
 	dir DataDir
 }
 
 func (s *state) clone() *state {
 	next := &state{
 		IsNode: s.IsNode, Shared: map[string]entry{}, Tied: map[string]entry{}, Revoked: revocations{},
-		Ended: map[string]moment{}, Dated: map[id]moment{}, dir: s.dir,
+		Ended: map[string]moment{}, Dated: map[id]moment{}, Names: map[string]bool{}, Suspended: map[string]entry{}, dir: s.dir,
 	}
+	maps.Copy(next.Names, s.Names)
+	maps.Copy(next.Suspended, s.Suspended)
 	maps.Copy(next.Ended, s.Ended)
 	maps.Copy(next.Dated, s.Dated)
 	maps.Copy(next.Shared, s.Shared)
@@ -111,7 +121,7 @@ func (s *state) revoke(more revocations) {
 			s.Ended[name] = max(s.Ended[name], upTo)
 		}
 	}
-	for _, entries := range []map[string]entry{s.Tied, s.Shared} {
+	for _, entries := range []map[string]entry{s.Tied, s.Shared, s.Suspended} {
 		for name, e := range entries {
 			if !s.hasEnded(e) {
 				continue
@@ -128,6 +138,10 @@ func (s *state) revoke(more revocations) {
 // over a copy of its file. A tied token counts only with its file.
 func (s *state) list(files []access.Token) []Listed {
 	all := map[id]Listed{}
+	for _, e := range s.Suspended { // A file of this node wins, since it's newer than the backup.
+		e.Token.Suspended = true
+		all[e.ID] = Listed{Token: e.Token, Shared: true}
+	}
 	for _, t := range files {
 		if !s.refuses(t) {
 			key := idOf(t)
@@ -155,7 +169,7 @@ func (s *state) revocationsFor(name string, files []access.Token) revocations {
 		all.addSecret(t)
 		isKnown = true
 	}
-	for _, entries := range []map[string]entry{s.Tied, s.Shared} {
+	for _, entries := range []map[string]entry{s.Tied, s.Shared, s.Suspended} {
 		if e, found := entries[name]; found {
 			all.addSecret(e.Token)
 			isKnown = true
@@ -192,5 +206,5 @@ func sameToken(a, b access.Token) bool {
 }
 
 func nameTaken(name string) error {
-	return errdefs.New(errdefs.Exists, "there is a token %s already: revoke it, or choose another name", name)
+	return errdefs.New(errdefs.Exists, "there is a token %s already: rotate it, or choose another name", name)
 }

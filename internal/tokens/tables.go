@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	sharedTable  = "tokens"         // an entry in JSON for each name
-	revokedTable = "revoked-tokens" // for each id, the time at which its token expires, as in RFC 3339
+	sharedTable  = replicated.Tokens // an entry in JSON for each name
+	revokedTable = "revoked-tokens"  // for each id, the time at which its token expires, as in RFC 3339
 	// writeTimeout bounds one write. It outlasts an election with the slowest timing.
 	writeTimeout = 8 * time.Second
 )
@@ -21,9 +21,9 @@ const (
 // tables reads and writes the registry's records of tokens.
 type tables struct{ replicated.RecordStore }
 
-func (t tables) entries() map[string]entry {
+func (t tables) entries(table string) map[string]entry {
 	all := map[string]entry{}
-	for _, r := range t.List(sharedTable) {
+	for _, r := range t.List(table) {
 		if e, ok := entryOf(r); ok {
 			all[r.Key] = e
 		}
@@ -44,7 +44,7 @@ func (t tables) revocations() revocations {
 	return all
 }
 
-// share writes a token. It fails with exists if another token has the name, and isn't revoked in s.
+// share writes a token. It fails with exists if another token has the name, unless that token is revoked in s, or e is its rotation.
 func (t tables) share(ctx context.Context, e entry, s *state) error {
 	value, err := json.Marshal(e)
 	if err != nil {
@@ -52,7 +52,7 @@ func (t tables) share(ctx context.Context, e entry, s *state) error {
 	}
 	for {
 		r, _ := t.Get(sharedTable, e.Token.Name) // a missing record has the version replicated.Absent
-		if old, ok := entryOf(r); ok && (old.ID != e.ID || old.Tie != e.Tie) && !s.hasEnded(old) {
+		if old, ok := entryOf(r); ok && (old.ID != e.ID || old.Tie != e.Tie) && !s.hasEnded(old) && !e.succeeds(old) {
 			return nameTaken(e.Token.Name)
 		}
 		err := t.put(ctx, sharedTable, replicated.Record{Key: e.Token.Name, Value: value, Version: r.Version})
@@ -102,6 +102,12 @@ func (t tables) sweep(ctx context.Context, s *state) error {
 		}
 	}
 	return nil
+}
+
+func (t tables) remove(ctx context.Context, table, key string) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	return t.Delete(ctx, table, key, replicated.AnyVersion)
 }
 
 // put writes r if the record has r's version.

@@ -1,6 +1,7 @@
 package tokens
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -10,14 +11,14 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// maxImport is how many tokens one request imports, so that the audit log can name them all.
-const maxImport = 100
+// maxNames is how many tokens one request imports or confirms, so that the audit log can name them all.
+const maxNames = 100
 
-// Server serves an [Admin] as snakepit.v1.Access.
+// Server serves a [Set] as snakepit.v1.Access.
 type Server struct {
 	snakepitv1.UnimplementedAccessServer
 
-	Admin Admin
+	Admin *Set
 	// PageURL makes a link that signs a browser in. It returns "" for a host without an HTTP port.
 	PageURL func() string
 }
@@ -39,8 +40,30 @@ func (s Server) CreateAccessToken(ctx context.Context, r *snakepitv1.CreateAcces
 	if err != nil {
 		return nil, err
 	}
-	out, err := s.Admin.Create(ctx, t.Token)
+	out, err := s.Admin.Create(ctx, New{Token: t.Token, Inherits: r.GetInherit()})
 	return &snakepitv1.CreateAccessTokenResponse{Secret: out.Secret, Shared: out.Shared, Warning: out.Warning}, withText(err)
+}
+
+// RotateAccessToken implements snakepitv1.AccessServer.
+func (s Server) RotateAccessToken(ctx context.Context, r *snakepitv1.RotateAccessTokenRequest) (*snakepitv1.RotateAccessTokenResponse, error) {
+	expires, err := timeFromWire(r.GetExpires())
+	if err != nil {
+		return nil, err
+	}
+	asked := Rotation{Name: r.GetName(), Overlap: DefaultOverlap, Expires: expires}
+	if r.GetOverlap() != nil {
+		asked.Overlap = r.GetOverlap().AsDuration()
+	}
+	out, err := s.Admin.Rotate(ctx, asked)
+	return &snakepitv1.RotateAccessTokenResponse{Secret: out.Secret, Shared: out.Shared, Warning: out.Warning}, withText(err)
+}
+
+// ConfirmAccessTokens implements snakepitv1.AccessServer.
+func (s Server) ConfirmAccessTokens(ctx context.Context, r *snakepitv1.ConfirmAccessTokensRequest) (*snakepitv1.ConfirmAccessTokensResponse, error) {
+	if len(r.GetNames()) > maxNames {
+		return nil, errdefs.New(errdefs.InvalidArguments, "one request confirms at most %d tokens", maxNames)
+	}
+	return &snakepitv1.ConfirmAccessTokensResponse{}, withText(s.Admin.Confirm(ctx, r.GetNames()))
 }
 
 // RevokeAccessToken implements snakepitv1.AccessServer.
@@ -51,8 +74,8 @@ func (s Server) RevokeAccessToken(ctx context.Context, r *snakepitv1.RevokeAcces
 
 // ImportAccessTokens implements snakepitv1.AccessServer.
 func (s Server) ImportAccessTokens(ctx context.Context, r *snakepitv1.ImportAccessTokensRequest) (*snakepitv1.ImportAccessTokensResponse, error) {
-	if len(r.GetNames()) > maxImport {
-		return nil, errdefs.New(errdefs.InvalidArguments, "one request imports at most %d tokens", maxImport)
+	if len(r.GetNames()) > maxNames {
+		return nil, errdefs.New(errdefs.InvalidArguments, "one request imports at most %d tokens", maxNames)
 	}
 	return &snakepitv1.ImportAccessTokensResponse{}, withText(s.Admin.Import(ctx, r.GetNames()))
 }
@@ -79,23 +102,34 @@ func withText(err error) error {
 }
 
 func toWire(t Listed) *snakepitv1.AccessToken {
-	w := &snakepitv1.AccessToken{
+	return &snakepitv1.AccessToken{
 		Name: t.Name, Role: string(t.Role), Pools: t.Pools, Tools: t.Tools, Rate: t.Rate, MaxBody: t.MaxBody,
-		MaxRequests: t.MaxRequests, Certificate: t.Certificate, Sha256: t.Hash, Shared: t.Shared,
+		MaxRequests: t.MaxRequests, Certificate: t.Certificate, Sha256: t.Hash, Shared: t.Shared, Expires: timeToWire(t.Expires),
+		Suspended: t.Suspended, FormerSha256: t.Former.Hash, FormerExpires: timeToWire(t.Former.Until),
 	}
-	if !t.Expires.IsZero() {
-		w.Expires = t.Expires.Format(time.RFC3339Nano)
+}
+
+func timeToWire(t time.Time) string {
+	if t.IsZero() {
+		return ""
 	}
-	return w
+	return t.Format(time.RFC3339Nano)
+}
+
+func timeFromWire(text string) (t time.Time, _ error) {
+	if text != "" && t.UnmarshalText([]byte(text)) != nil {
+		return t, errdefs.New(errdefs.InvalidArguments, "expires isn't a time such as 2030-01-31T12:00:00Z")
+	}
+	return t, nil
 }
 
 func fromWire(w *snakepitv1.AccessToken) (Listed, error) {
+	expires, err := timeFromWire(w.GetExpires())
+	until, formerErr := timeFromWire(w.GetFormerExpires())
 	t := access.Token{
 		Name: w.GetName(), Role: access.Role(w.GetRole()), Pools: w.GetPools(), Tools: w.GetTools(), Rate: w.GetRate(),
 		MaxBody: w.GetMaxBody(), MaxRequests: w.GetMaxRequests(), Certificate: w.GetCertificate(), Hash: w.GetSha256(),
+		Expires: expires, Suspended: w.GetSuspended(), Former: access.FormerSecret{Hash: w.GetFormerSha256(), Until: until},
 	}
-	if w.GetExpires() != "" && t.Expires.UnmarshalText([]byte(w.GetExpires())) != nil {
-		return Listed{}, errdefs.New(errdefs.InvalidArguments, "expires isn't a time such as 2030-01-31T12:00:00Z")
-	}
-	return Listed{Token: t, Shared: w.GetShared()}, nil
+	return Listed{Token: t, Shared: w.GetShared()}, cmp.Or(err, formerErr)
 }

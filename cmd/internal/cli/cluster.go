@@ -52,6 +52,8 @@ func (p *program) clusterSubcommands() []*cobra.Command {
 		p.clusterRestoreCommand(),
 		p.clusterRecoverCommand(),
 		p.clusterInitTLSCommand(),
+		p.clusterCertificatesCommand(),
+		p.clusterRevokeCommand(),
 	}
 }
 

@@ -16,8 +16,9 @@ import (
 
 func (p *program) clusterInitTLSCommand() *cobra.Command {
 	var dir, client, operator string
+	var offers []string
 	cmd := p.command(&cobra.Command{
-		Use:   "init-tls [--dir DIR] [--client NAME|--operator NAME]",
+		Use:   "init-tls [--dir DIR] [--client NAME [--offer TOOL[,TOOL]]|--operator NAME]",
 		Short: "Create the cluster's certificate authority, or a client's certificate",
 		Long: `Create the certificate authority that signs the certificates of a cluster. A cluster's first node
 does that by itself. An existing authority is never overwritten. snakepit manual cluster is the guide.
@@ -28,15 +29,16 @@ certificates before they expire.
 
 With --client or --operator, the command creates a client's certificate in a folder of its own. That
 folder is all that the client needs. --client is for programs, and allows calls, sessions and
-reading the status. --operator is for people who also change hosts and the cluster. If there is no
-authority yet, it's created first.`,
+reading the status. It reaches nothing that belongs to a token. With --offer, the program may also
+offer the named host tools. --operator is for people who also change hosts and the cluster. If there
+is no authority yet, it's created first. snakepit cluster revoke ends a certificate.`,
 		Example: `  snakepit cluster init-tls --dir /etc/snakepit/tls
   snakepit cluster init-tls --dir /etc/snakepit/tls --client reports
   snakepit cluster init-tls --dir /etc/snakepit/tls --operator ann`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, func(context.Context, []string) error {
-		c, err := newClient(client, operator)
+		c, err := newClient(client, operator, offers)
 		if err != nil {
 			return err
 		}
@@ -45,6 +47,8 @@ authority yet, it's created first.`,
 	p.addFolderFlag(cmd, cmd.Flags(), &dir, "dir", "folder `DIR` of the certificates (default: tls in the data directory)")
 	cmd.Flags().StringVar(&client, "client", "", "create a certificate for client `NAME`, for calls and sessions")
 	cmd.Flags().StringVar(&operator, "operator", "", "create a certificate for operator `NAME`, for everything")
+	cmd.Flags().StringSliceVar(&offers, "offer", nil, "let the client offer the host tools `TOOL[,TOOL]`; * is any text")
+	complete(cmd, "offer", cobra.NoFileCompletions)
 	complete(cmd, "client", cobra.NoFileCompletions)
 	complete(cmd, "operator", cobra.NoFileCompletions)
 	return cmd
@@ -52,22 +56,32 @@ authority yet, it's created first.`,
 
 // tlsClient is a client that gets a certificate. The zero value stands for no client.
 type tlsClient struct {
-	name string
-	role link.Role
+	name   string
+	role   link.Role
+	offers []string
 }
 
-func newClient(client, operator string) (tlsClient, error) {
-	c, flag := tlsClient{client, link.RoleCaller}, "--client"
+func newClient(client, operator string, offers []string) (tlsClient, error) {
+	c, flag := tlsClient{name: client, role: link.RoleCaller}, "--client"
 	switch {
+	case len(offers) > 0 && client == "":
+		return tlsClient{}, output.Usagef("--offer needs --client; an operator may offer every host tool")
 	case client != "" && operator != "":
 		return tlsClient{}, output.Usagef("--client and --operator name one certificate each: run the command once for each")
 	case client == "" && operator == "":
 		return tlsClient{}, nil
 	case operator != "":
-		c, flag = tlsClient{operator, link.RoleOperator}, "--operator"
+		c, flag = tlsClient{name: operator, role: link.RoleOperator}, "--operator"
 	}
 	if !clientName().MatchString(c.name) {
 		return tlsClient{}, output.Usagef("%s %q: want letters, digits, dots, dashes and underscores, 64 at most", flag, output.Clip(c.name))
+	}
+	for _, tool := range offers {
+		tool = strings.TrimSpace(tool)
+		if !clientName().MatchString(strings.ReplaceAll(tool, "*", "_")) {
+			return tlsClient{}, output.Usagef("--offer %q: want the name of a tool, in which * is any text", output.Clip(tool))
+		}
+		c.offers = append(c.offers, tool)
 	}
 	return c, nil
 }
@@ -151,9 +165,9 @@ func (m *tlsResult) authority(mayExist bool) (*link.Authority, error) {
 }
 
 func (m *tlsResult) client(a *link.Authority, c tlsClient) error {
-	m.ClientDir = filepath.Join(m.Dir, "clients", c.name)
+	m.ClientDir = filepath.Join(m.Dir, link.ClientsFolder, c.name)
 	m.Role = c.role.String()
-	files, err := a.IssueClientAs(m.ClientDir, c.name, c.role)
+	files, err := a.IssueClientAs(m.ClientDir, c.name, c.role, c.offers...)
 	m.Files = append(m.Files, files.Authority, files.Certificate, files.Key)
 	return err
 }

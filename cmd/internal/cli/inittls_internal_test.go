@@ -56,7 +56,7 @@ func TestInitTLSMakesFilesThatServe(t *testing.T) {
 	}
 	block, _ := pem.Decode(content)
 	c, err := x509.ParseCertificate(block.Bytes)
-	if err != nil || len(c.URIs) != 2 || c.URIs[0].String() != "snakepit:client/reports" || c.URIs[1].String() != "snakepit-role:caller" {
+	if err != nil || len(c.URIs) != 3 || c.URIs[0].String() != "snakepit:client/reports" || c.URIs[1].String() != "snakepit-role:caller" {
 		t.Errorf("it's of %v, %v", c.URIs, err)
 	}
 	before, err := os.ReadFile(filepath.Join(dir, "ca-key.pem"))

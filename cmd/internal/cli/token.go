@@ -36,7 +36,8 @@ type importedTokens struct {
 
 func (p *program) accessTokenCommand() *cobra.Command {
 	cmd := p.listTokensCommand("token", "Manage the tokens for HTTP, MCP and the web page")
-	cmd.AddCommand(p.createTokenCommand(), p.listTokensCommand("list", "List the tokens"), p.revokeAccessTokenCommand(), p.importTokensCommand())
+	cmd.AddCommand(p.createTokenCommand(), p.listTokensCommand("list", "List the tokens"), p.rotateTokenCommand(), p.revokeAccessTokenCommand())
+	cmd.AddCommand(p.importTokensCommand(), p.confirmTokensCommand())
 	return cmd
 }
 
@@ -56,9 +57,7 @@ logins, MCP sessions and streams of events end. Calls that are already running g
 			return err
 		}
 		if out.Shared && out.Warning == "" {
-			if away := nodesAway(ctx, admin); len(away) > 0 {
-				out.Warning = "these nodes are down, cut off or behind, and may accept the token until they are back: " + strings.Join(away, ", ")
-			}
+			out.Warning = warningOfNodesAway(ctx, admin, "token")
 		}
 		if p.json() {
 			return output.JSON(p.stdout, revokedToken{args[0], out.Shared, out.Warning})
@@ -66,6 +65,15 @@ logins, MCP sessions and streams of events end. Calls that are already running g
 		defer p.printReach(out, "all nodes of the cluster refuse it; one that is away does when it's back")
 		return printLines(p.stdout, "revoked "+args[0]+"\n")
 	}))
+}
+
+// warningOfNodesAway is empty if all nodes have learned of a change.
+func warningOfNodesAway(ctx context.Context, admin tokens.Admin, ended string) string {
+	away := nodesAway(ctx, admin)
+	if len(away) == 0 {
+		return ""
+	}
+	return "these nodes are down, cut off or behind, and may accept the " + ended + " until they are back: " + strings.Join(away, ", ")
 }
 
 // printReach says on stderr whether a change holds on the other nodes.
@@ -89,7 +97,7 @@ removed. From then on only snakepit token revoke ends such a token.`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, p.withTokens(func(ctx context.Context, admin tokens.Admin, names []string) (err error) {
 		if len(names) == 0 {
-			if names, err = ownTokens(ctx, admin); err != nil {
+			if names, err = tokenNames(ctx, admin, func(t tokens.Listed) bool { return !t.Shared }); err != nil {
 				return err
 			}
 		}
@@ -103,10 +111,10 @@ removed. From then on only snakepit token revoke ends such a token.`,
 	}))
 }
 
-func ownTokens(ctx context.Context, admin tokens.Admin) (names []string, err error) {
+func tokenNames(ctx context.Context, admin tokens.Admin, isWanted func(tokens.Listed) bool) (names []string, err error) {
 	all, err := admin.List(ctx)
 	for _, t := range all {
-		if !t.Shared {
+		if isWanted(t) {
 			names = append(names, t.Name)
 		}
 	}
@@ -150,6 +158,9 @@ func accessTokenRows(all []tokens.Listed) [][]string {
 		if t.Shared {
 			owner = "cluster"
 		}
+		if t.Suspended {
+			owner = "backup (suspended)"
+		}
 		pools := cmp.Or(strings.Join(t.Pools, ","), "all")
 		tools := cmp.Or(strings.Join(t.Tools, ","), "all")
 		rows = append(rows, []string{t.Name, string(t.Role), pools, tools, expires, owner}[:len(heading)])
@@ -158,14 +169,14 @@ func accessTokenRows(all []tokens.Listed) [][]string {
 }
 
 type tokenFlags struct {
-	access.Token
+	tokens.New
 
 	life    time.Duration
 	maxBody string
 }
 
 func (p *program) createTokenCommand() *cobra.Command {
-	f := tokenFlags{Token: access.Token{Role: access.Call}}
+	f := tokenFlags{New: tokens.New{Token: access.Token{Role: access.Call}}}
 	var cmd *cobra.Command
 	cmd = p.command(&cobra.Command{
 		Use:   "create [NAME] [--role ROLE] [--pool P[,P]] [--tool T[,T]] [--expires TIME]",
@@ -209,6 +220,7 @@ func (f *tokenFlags) add(cmd *cobra.Command) {
 	flags.Int64Var(&f.MaxRequests, "max-requests", 0, "at most `N` requests at once (default 256)")
 	flags.StringVar(&f.maxBody, "max-body", "", "at most `SIZE` in a request (default 16MiB)")
 	flags.BoolVar(&f.Certificate, "certificate", false, "make no secret, but accept the client certificate with the common name NAME")
+	flags.BoolVar(&f.Inherits, "inherit", false, "take a name that was used before, with its sessions, jobs and results")
 	complete(cmd, "role", cobra.FixedCompletions(access.Roles(), cobra.ShellCompDirectiveNoFileComp))
 	for _, name := range []string{"pool", "tool", "expires", "rate", "max-requests", "max-body"} {
 		complete(cmd, name, cobra.NoFileCompletions)
@@ -227,7 +239,7 @@ func (p *program) createAccessToken(ctx context.Context, admin tokens.Admin, f t
 			list[i] = strings.TrimSpace(list[i])
 		}
 	}
-	out, err := admin.Create(ctx, f.Token)
+	out, err := admin.Create(ctx, f.New)
 	if err != nil {
 		return err
 	}

@@ -29,6 +29,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/doors/mcpserver"
 	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
 	"github.com/snakepit-go/snakepit/host/internal/hosttest"
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/driver"
@@ -232,7 +233,7 @@ func sendStream(t *testing.T, n *node) error {
 func postAccepting(mediaType string) func(*testing.T, *node) error {
 	return func(t *testing.T, n *node) (err error) {
 		t.Helper()
-		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v1/tools/"+full.Tool, nil)
+		r := httptest.NewRequestWithContext(access.With(t.Context(), access.Trusted()), http.MethodPost, "/v1/tools/"+full.Tool, nil)
 		r.Header = http.Header{
 			"Accept": {mediaType}, "Snakepit-Pool": {full.Pool}, "Snakepit-Session": {string(full.Session)}, "Snakepit-Priority": {"high"},
 			"Idempotency-Key": {full.CallID}, "Traceparent": {traceparent},

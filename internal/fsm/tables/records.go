@@ -92,6 +92,16 @@ func (t *Records) remove(name string, r replicated.Record) {
 	t.announce(name)
 }
 
+// Move moves all records of a table to another table. A record for which that table has no room is dropped.
+func (t *Records) Move(from, to string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, r := range t.tables[from].sorted() {
+		t.remove(from, r)
+		_ = t.put(to, t.tables[to].records[r.Key], r) // Its only error is a lack of room.
+	}
+}
+
 // cost is zero for a record that isn't there.
 func cost(r replicated.Record) int {
 	if r.Key == "" {

@@ -154,6 +154,7 @@ func conditionOf(filter jobstore.Filter, afterColumn string) (condition string, 
 	ofPrefix, bounds := prefixCondition(filter.Prefix)
 	add(filter.Prefix != "", ofPrefix, bounds...)
 	add(filter.Owner != "", "owner"+afterColumn+" = ? AND owner <> ''", filter.Owner)
+	add(filter.IsUnowned, "owner || '' = ''") // No index has the jobs without an owner.
 	add(filter.Session != "", "line"+afterColumn+" = ? AND line <> ''", lineOfSession(filter.Session))
 	add(filter.Tool != "", "tool"+afterColumn+" = ?", filter.Tool)
 	add(filter.Since != 0, "at >= ?", filter.Since)

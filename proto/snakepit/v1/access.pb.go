@@ -9,6 +9,8 @@ package snakepitv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -45,7 +47,13 @@ type AccessToken struct {
 	// The hash of its secret. Only the host sets it.
 	Sha256 string `protobuf:"bytes,10,opt,name=sha256,proto3" json:"sha256,omitempty"`
 	// The registry has it, so all nodes accept it. Only the host sets it.
-	Shared        bool `protobuf:"varint,11,opt,name=shared,proto3" json:"shared,omitempty"`
+	Shared bool `protobuf:"varint,11,opt,name=shared,proto3" json:"shared,omitempty"`
+	// It comes from a restored backup, and is refused until it's confirmed. Only the host sets it.
+	Suspended bool `protobuf:"varint,12,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	// The hash of its secret before the last rotation. Only the host sets it.
+	FormerSha256 string `protobuf:"bytes,13,opt,name=former_sha256,json=formerSha256,proto3" json:"former_sha256,omitempty"`
+	// When that secret ends, as in RFC 3339. Only the host sets it.
+	FormerExpires string `protobuf:"bytes,14,opt,name=former_expires,json=formerExpires,proto3" json:"former_expires,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -157,11 +165,34 @@ func (x *AccessToken) GetShared() bool {
 	return false
 }
 
+func (x *AccessToken) GetSuspended() bool {
+	if x != nil {
+		return x.Suspended
+	}
+	return false
+}
+
+func (x *AccessToken) GetFormerSha256() string {
+	if x != nil {
+		return x.FormerSha256
+	}
+	return ""
+}
+
+func (x *AccessToken) GetFormerExpires() string {
+	if x != nil {
+		return x.FormerExpires
+	}
+	return ""
+}
+
 // CreateAccessTokenRequest asks for a token.
 type CreateAccessTokenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its name, rights and limits.
-	Token         *AccessToken `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	Token *AccessToken `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	// The token may take a name that has been used, with its sessions, jobs and results.
+	Inherit       bool `protobuf:"varint,2,opt,name=inherit,proto3" json:"inherit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -201,6 +232,13 @@ func (x *CreateAccessTokenRequest) GetToken() *AccessToken {
 		return x.Token
 	}
 	return nil
+}
+
+func (x *CreateAccessTokenRequest) GetInherit() bool {
+	if x != nil {
+		return x.Inherit
+	}
+	return false
 }
 
 // CreateAccessTokenResponse has the new token's secret.
@@ -368,6 +406,510 @@ func (x *RevokeAccessTokenResponse) GetWarning() string {
 	return ""
 }
 
+// RotateAccessTokenRequest asks for a token's new secret.
+type RotateAccessTokenRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The token's name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// How long the former secret stays valid; unset: a day.
+	Overlap *durationpb.Duration `protobuf:"bytes,2,opt,name=overlap,proto3" json:"overlap,omitempty"`
+	// The token's new end, as in RFC 3339; empty: it stays.
+	Expires       string `protobuf:"bytes,3,opt,name=expires,proto3" json:"expires,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RotateAccessTokenRequest) Reset() {
+	*x = RotateAccessTokenRequest{}
+	mi := &file_snakepit_v1_access_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RotateAccessTokenRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RotateAccessTokenRequest) ProtoMessage() {}
+
+func (x *RotateAccessTokenRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_access_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RotateAccessTokenRequest.ProtoReflect.Descriptor instead.
+func (*RotateAccessTokenRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *RotateAccessTokenRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RotateAccessTokenRequest) GetOverlap() *durationpb.Duration {
+	if x != nil {
+		return x.Overlap
+	}
+	return nil
+}
+
+func (x *RotateAccessTokenRequest) GetExpires() string {
+	if x != nil {
+		return x.Expires
+	}
+	return ""
+}
+
+// RotateAccessTokenResponse has the new secret.
+type RotateAccessTokenResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// It's shown only this once.
+	Secret string `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`
+	// The registry has the new secret.
+	Shared bool `protobuf:"varint,2,opt,name=shared,proto3" json:"shared,omitempty"`
+	// Why other nodes don't accept the new secret; empty: they do, or there are none.
+	Warning       string `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RotateAccessTokenResponse) Reset() {
+	*x = RotateAccessTokenResponse{}
+	mi := &file_snakepit_v1_access_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RotateAccessTokenResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RotateAccessTokenResponse) ProtoMessage() {}
+
+func (x *RotateAccessTokenResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_access_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RotateAccessTokenResponse.ProtoReflect.Descriptor instead.
+func (*RotateAccessTokenResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *RotateAccessTokenResponse) GetSecret() string {
+	if x != nil {
+		return x.Secret
+	}
+	return ""
+}
+
+func (x *RotateAccessTokenResponse) GetShared() bool {
+	if x != nil {
+		return x.Shared
+	}
+	return false
+}
+
+func (x *RotateAccessTokenResponse) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
+}
+
+// ConfirmAccessTokensRequest names suspended tokens.
+type ConfirmAccessTokensRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// At most 100 names.
+	Names         []string `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmAccessTokensRequest) Reset() {
+	*x = ConfirmAccessTokensRequest{}
+	mi := &file_snakepit_v1_access_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmAccessTokensRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmAccessTokensRequest) ProtoMessage() {}
+
+func (x *ConfirmAccessTokensRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_access_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmAccessTokensRequest.ProtoReflect.Descriptor instead.
+func (*ConfirmAccessTokensRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ConfirmAccessTokensRequest) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+// ConfirmAccessTokensResponse says that all nodes accept the tokens.
+type ConfirmAccessTokensResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmAccessTokensResponse) Reset() {
+	*x = ConfirmAccessTokensResponse{}
+	mi := &file_snakepit_v1_access_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmAccessTokensResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmAccessTokensResponse) ProtoMessage() {}
+
+func (x *ConfirmAccessTokensResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_access_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmAccessTokensResponse.ProtoReflect.Descriptor instead.
+func (*ConfirmAccessTokensResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{8}
+}
+
+// ClientCertificate is the certificate of a client or an operator at the cluster's port.
+type ClientCertificate struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Says whose it is.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// In hexadecimal digits.
+	Serial string `protobuf:"bytes,2,opt,name=serial,proto3" json:"serial,omitempty"`
+	// It allows everything.
+	Operator bool `protobuf:"varint,3,opt,name=operator,proto3" json:"operator,omitempty"`
+	// The host tools that its client may offer; * is any text.
+	Offers []string `protobuf:"bytes,4,rep,name=offers,proto3" json:"offers,omitempty"`
+	// When it was made.
+	IssuedAt *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=issued_at,json=issuedAt,proto3" json:"issued_at,omitempty"`
+	// When it ends.
+	ExpiresAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	// The cluster refuses it.
+	Revoked       bool `protobuf:"varint,7,opt,name=revoked,proto3" json:"revoked,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClientCertificate) Reset() {
+	*x = ClientCertificate{}
+	mi := &file_snakepit_v1_access_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClientCertificate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClientCertificate) ProtoMessage() {}
+
+func (x *ClientCertificate) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_access_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClientCertificate.ProtoReflect.Descriptor instead.
+func (*ClientCertificate) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ClientCertificate) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ClientCertificate) GetSerial() string {
+	if x != nil {
+		return x.Serial
+	}
+	return ""
+}
+
+func (x *ClientCertificate) GetOperator() bool {
+	if x != nil {
+		return x.Operator
+	}
+	return false
+}
+
+func (x *ClientCertificate) GetOffers() []string {
+	if x != nil {
+		return x.Offers
+	}
+	return nil
+}
+
+func (x *ClientCertificate) GetIssuedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.IssuedAt
+	}
+	return nil
+}
+
+func (x *ClientCertificate) GetExpiresAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ExpiresAt
+	}
+	return nil
+}
+
+func (x *ClientCertificate) GetRevoked() bool {
+	if x != nil {
+		return x.Revoked
+	}
+	return false
+}
+
+// ListCertificatesRequest asks for the certificates.
+type ListCertificatesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListCertificatesRequest) Reset() {
+	*x = ListCertificatesRequest{}
+	mi := &file_snakepit_v1_access_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListCertificatesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListCertificatesRequest) ProtoMessage() {}
+
+func (x *ListCertificatesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_access_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListCertificatesRequest.ProtoReflect.Descriptor instead.
+func (*ListCertificatesRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{10}
+}
+
+// ListCertificatesResponse lists the certificates.
+type ListCertificatesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Sorted by name and age.
+	Certificates  []*ClientCertificate `protobuf:"bytes,1,rep,name=certificates,proto3" json:"certificates,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListCertificatesResponse) Reset() {
+	*x = ListCertificatesResponse{}
+	mi := &file_snakepit_v1_access_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListCertificatesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListCertificatesResponse) ProtoMessage() {}
+
+func (x *ListCertificatesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_access_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListCertificatesResponse.ProtoReflect.Descriptor instead.
+func (*ListCertificatesResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ListCertificatesResponse) GetCertificates() []*ClientCertificate {
+	if x != nil {
+		return x.Certificates
+	}
+	return nil
+}
+
+// RevokeCertificateRequest has either a name or a serial number.
+type RevokeCertificateRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Revokes every certificate that was issued for this name until now.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Revokes the certificate with this number, in hexadecimal digits.
+	Serial        string `protobuf:"bytes,2,opt,name=serial,proto3" json:"serial,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokeCertificateRequest) Reset() {
+	*x = RevokeCertificateRequest{}
+	mi := &file_snakepit_v1_access_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokeCertificateRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokeCertificateRequest) ProtoMessage() {}
+
+func (x *RevokeCertificateRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_access_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokeCertificateRequest.ProtoReflect.Descriptor instead.
+func (*RevokeCertificateRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *RevokeCertificateRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RevokeCertificateRequest) GetSerial() string {
+	if x != nil {
+		return x.Serial
+	}
+	return ""
+}
+
+// RevokeCertificateResponse says that the registry has the revocation.
+type RevokeCertificateResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The listed certificates that it ends.
+	Certificates []*ClientCertificate `protobuf:"bytes,1,rep,name=certificates,proto3" json:"certificates,omitempty"`
+	// Why other nodes may still accept them; empty: they don't.
+	Warning       string `protobuf:"bytes,2,opt,name=warning,proto3" json:"warning,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokeCertificateResponse) Reset() {
+	*x = RevokeCertificateResponse{}
+	mi := &file_snakepit_v1_access_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokeCertificateResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokeCertificateResponse) ProtoMessage() {}
+
+func (x *RevokeCertificateResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_access_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokeCertificateResponse.ProtoReflect.Descriptor instead.
+func (*RevokeCertificateResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *RevokeCertificateResponse) GetCertificates() []*ClientCertificate {
+	if x != nil {
+		return x.Certificates
+	}
+	return nil
+}
+
+func (x *RevokeCertificateResponse) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
+}
+
 // ImportAccessTokensRequest names token files.
 type ImportAccessTokensRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -379,7 +921,7 @@ type ImportAccessTokensRequest struct {
 
 func (x *ImportAccessTokensRequest) Reset() {
 	*x = ImportAccessTokensRequest{}
-	mi := &file_snakepit_v1_access_proto_msgTypes[5]
+	mi := &file_snakepit_v1_access_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -391,7 +933,7 @@ func (x *ImportAccessTokensRequest) String() string {
 func (*ImportAccessTokensRequest) ProtoMessage() {}
 
 func (x *ImportAccessTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_access_proto_msgTypes[5]
+	mi := &file_snakepit_v1_access_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -404,7 +946,7 @@ func (x *ImportAccessTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportAccessTokensRequest.ProtoReflect.Descriptor instead.
 func (*ImportAccessTokensRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{5}
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ImportAccessTokensRequest) GetNames() []string {
@@ -423,7 +965,7 @@ type ImportAccessTokensResponse struct {
 
 func (x *ImportAccessTokensResponse) Reset() {
 	*x = ImportAccessTokensResponse{}
-	mi := &file_snakepit_v1_access_proto_msgTypes[6]
+	mi := &file_snakepit_v1_access_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -435,7 +977,7 @@ func (x *ImportAccessTokensResponse) String() string {
 func (*ImportAccessTokensResponse) ProtoMessage() {}
 
 func (x *ImportAccessTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_access_proto_msgTypes[6]
+	mi := &file_snakepit_v1_access_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -448,7 +990,7 @@ func (x *ImportAccessTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportAccessTokensResponse.ProtoReflect.Descriptor instead.
 func (*ImportAccessTokensResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{6}
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{15}
 }
 
 // ListAccessTokensRequest asks for the tokens.
@@ -460,7 +1002,7 @@ type ListAccessTokensRequest struct {
 
 func (x *ListAccessTokensRequest) Reset() {
 	*x = ListAccessTokensRequest{}
-	mi := &file_snakepit_v1_access_proto_msgTypes[7]
+	mi := &file_snakepit_v1_access_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -472,7 +1014,7 @@ func (x *ListAccessTokensRequest) String() string {
 func (*ListAccessTokensRequest) ProtoMessage() {}
 
 func (x *ListAccessTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_access_proto_msgTypes[7]
+	mi := &file_snakepit_v1_access_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -485,7 +1027,7 @@ func (x *ListAccessTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccessTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListAccessTokensRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{7}
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{16}
 }
 
 // ListAccessTokensResponse lists the tokens.
@@ -501,7 +1043,7 @@ type ListAccessTokensResponse struct {
 
 func (x *ListAccessTokensResponse) Reset() {
 	*x = ListAccessTokensResponse{}
-	mi := &file_snakepit_v1_access_proto_msgTypes[8]
+	mi := &file_snakepit_v1_access_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -513,7 +1055,7 @@ func (x *ListAccessTokensResponse) String() string {
 func (*ListAccessTokensResponse) ProtoMessage() {}
 
 func (x *ListAccessTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_access_proto_msgTypes[8]
+	mi := &file_snakepit_v1_access_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -526,7 +1068,7 @@ func (x *ListAccessTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccessTokensResponse.ProtoReflect.Descriptor instead.
 func (*ListAccessTokensResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{8}
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListAccessTokensResponse) GetTokens() []*AccessToken {
@@ -552,7 +1094,7 @@ type CreateSignInLinkRequest struct {
 
 func (x *CreateSignInLinkRequest) Reset() {
 	*x = CreateSignInLinkRequest{}
-	mi := &file_snakepit_v1_access_proto_msgTypes[9]
+	mi := &file_snakepit_v1_access_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -564,7 +1106,7 @@ func (x *CreateSignInLinkRequest) String() string {
 func (*CreateSignInLinkRequest) ProtoMessage() {}
 
 func (x *CreateSignInLinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_access_proto_msgTypes[9]
+	mi := &file_snakepit_v1_access_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -577,7 +1119,7 @@ func (x *CreateSignInLinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSignInLinkRequest.ProtoReflect.Descriptor instead.
 func (*CreateSignInLinkRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{9}
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{18}
 }
 
 // CreateSignInLinkResponse has the link.
@@ -591,7 +1133,7 @@ type CreateSignInLinkResponse struct {
 
 func (x *CreateSignInLinkResponse) Reset() {
 	*x = CreateSignInLinkResponse{}
-	mi := &file_snakepit_v1_access_proto_msgTypes[10]
+	mi := &file_snakepit_v1_access_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -603,7 +1145,7 @@ func (x *CreateSignInLinkResponse) String() string {
 func (*CreateSignInLinkResponse) ProtoMessage() {}
 
 func (x *CreateSignInLinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_access_proto_msgTypes[10]
+	mi := &file_snakepit_v1_access_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -616,7 +1158,7 @@ func (x *CreateSignInLinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSignInLinkResponse.ProtoReflect.Descriptor instead.
 func (*CreateSignInLinkResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{10}
+	return file_snakepit_v1_access_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CreateSignInLinkResponse) GetUrl() string {
@@ -630,7 +1172,7 @@ var File_snakepit_v1_access_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_access_proto_rawDesc = "" +
 	"\n" +
-	"\x18snakepit/v1/access.proto\x12\vsnakepit.v1\x1a\x18snakepit/v1/policy.proto\"\x9f\x02\n" +
+	"\x18snakepit/v1/access.proto\x12\vsnakepit.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/policy.proto\"\x89\x03\n" +
 	"\vAccessToken\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x14\n" +
@@ -643,9 +1185,13 @@ const file_snakepit_v1_access_proto_rawDesc = "" +
 	"\vcertificate\x18\t \x01(\bR\vcertificate\x12\x16\n" +
 	"\x06sha256\x18\n" +
 	" \x01(\tR\x06sha256\x12\x16\n" +
-	"\x06shared\x18\v \x01(\bR\x06shared\"J\n" +
+	"\x06shared\x18\v \x01(\bR\x06shared\x12\x1c\n" +
+	"\tsuspended\x18\f \x01(\bR\tsuspended\x12#\n" +
+	"\rformer_sha256\x18\r \x01(\tR\fformerSha256\x12%\n" +
+	"\x0eformer_expires\x18\x0e \x01(\tR\rformerExpires\"d\n" +
 	"\x18CreateAccessTokenRequest\x12.\n" +
-	"\x05token\x18\x01 \x01(\v2\x18.snakepit.v1.AccessTokenR\x05token\"e\n" +
+	"\x05token\x18\x01 \x01(\v2\x18.snakepit.v1.AccessTokenR\x05token\x12\x18\n" +
+	"\ainherit\x18\x02 \x01(\bR\ainherit\"e\n" +
 	"\x19CreateAccessTokenResponse\x12\x16\n" +
 	"\x06secret\x18\x01 \x01(\tR\x06secret\x12\x16\n" +
 	"\x06shared\x18\x02 \x01(\bR\x06shared\x12\x18\n" +
@@ -654,6 +1200,35 @@ const file_snakepit_v1_access_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"M\n" +
 	"\x19RevokeAccessTokenResponse\x12\x16\n" +
 	"\x06shared\x18\x01 \x01(\bR\x06shared\x12\x18\n" +
+	"\awarning\x18\x02 \x01(\tR\awarning\"}\n" +
+	"\x18RotateAccessTokenRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x123\n" +
+	"\aoverlap\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\aoverlap\x12\x18\n" +
+	"\aexpires\x18\x03 \x01(\tR\aexpires\"e\n" +
+	"\x19RotateAccessTokenResponse\x12\x16\n" +
+	"\x06secret\x18\x01 \x01(\tR\x06secret\x12\x16\n" +
+	"\x06shared\x18\x02 \x01(\bR\x06shared\x12\x18\n" +
+	"\awarning\x18\x03 \x01(\tR\awarning\"2\n" +
+	"\x1aConfirmAccessTokensRequest\x12\x14\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\"\x1d\n" +
+	"\x1bConfirmAccessTokensResponse\"\x81\x02\n" +
+	"\x11ClientCertificate\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06serial\x18\x02 \x01(\tR\x06serial\x12\x1a\n" +
+	"\boperator\x18\x03 \x01(\bR\boperator\x12\x16\n" +
+	"\x06offers\x18\x04 \x03(\tR\x06offers\x127\n" +
+	"\tissued_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\bissuedAt\x129\n" +
+	"\n" +
+	"expires_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x12\x18\n" +
+	"\arevoked\x18\a \x01(\bR\arevoked\"\x19\n" +
+	"\x17ListCertificatesRequest\"^\n" +
+	"\x18ListCertificatesResponse\x12B\n" +
+	"\fcertificates\x18\x01 \x03(\v2\x1e.snakepit.v1.ClientCertificateR\fcertificates\"F\n" +
+	"\x18RevokeCertificateRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06serial\x18\x02 \x01(\tR\x06serial\"y\n" +
+	"\x19RevokeCertificateResponse\x12B\n" +
+	"\fcertificates\x18\x01 \x03(\v2\x1e.snakepit.v1.ClientCertificateR\fcertificates\x12\x18\n" +
 	"\awarning\x18\x02 \x01(\tR\awarning\"1\n" +
 	"\x19ImportAccessTokensRequest\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\"\x1c\n" +
@@ -664,10 +1239,14 @@ const file_snakepit_v1_access_proto_rawDesc = "" +
 	"\x05fault\x18\x02 \x01(\tR\x05fault\"\x19\n" +
 	"\x17CreateSignInLinkRequest\",\n" +
 	"\x18CreateSignInLinkResponse\x12\x10\n" +
-	"\x03url\x18\x01 \x01(\tR\x03url2\xc9\x04\n" +
+	"\x03url\x18\x01 \x01(\tR\x03url2\x85\t\n" +
 	"\x06Access\x12r\n" +
 	"\x11CreateAccessToken\x12%.snakepit.v1.CreateAccessTokenRequest\x1a&.snakepit.v1.CreateAccessTokenResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12r\n" +
-	"\x11RevokeAccessToken\x12%.snakepit.v1.RevokeAccessTokenRequest\x1a&.snakepit.v1.RevokeAccessTokenResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12u\n" +
+	"\x11RevokeAccessToken\x12%.snakepit.v1.RevokeAccessTokenRequest\x1a&.snakepit.v1.RevokeAccessTokenResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12\x8a\x01\n" +
+	"\x11RotateAccessToken\x12%.snakepit.v1.RotateAccessTokenRequest\x1a&.snakepit.v1.RotateAccessTokenResponse\"&\xaa\xa6\xaa\xbd\f \b\x05\x10\x02\x18\x02 \x01B\x16POST /v1/tokens/rotate\x12\x91\x01\n" +
+	"\x13ConfirmAccessTokens\x12'.snakepit.v1.ConfirmAccessTokensRequest\x1a(.snakepit.v1.ConfirmAccessTokensResponse\"'\xaa\xa6\xaa\xbd\f!\b\x05\x10\x02\x18\x02 \x01B\x17POST /v1/tokens/confirm\x12\x85\x01\n" +
+	"\x10ListCertificates\x12$.snakepit.v1.ListCertificatesRequest\x1a%.snakepit.v1.ListCertificatesResponse\"$\xaa\xa6\xaa\xbd\f\x1e\b\x05\x10\x01\x18\x02 \x01B\x14GET /v1/certificates\x12\x90\x01\n" +
+	"\x11RevokeCertificate\x12%.snakepit.v1.RevokeCertificateRequest\x1a&.snakepit.v1.RevokeCertificateResponse\",\xaa\xa6\xaa\xbd\f&\b\x05\x10\x02\x18\x02 \x01B\x1cPOST /v1/certificates/revoke\x12u\n" +
 	"\x12ImportAccessTokens\x12&.snakepit.v1.ImportAccessTokensRequest\x1a'.snakepit.v1.ImportAccessTokensResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12o\n" +
 	"\x10ListAccessTokens\x12$.snakepit.v1.ListAccessTokensRequest\x1a%.snakepit.v1.ListAccessTokensResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x01\x18\x02 \x01\x12o\n" +
 	"\x10CreateSignInLink\x12$.snakepit.v1.CreateSignInLinkRequest\x1a%.snakepit.v1.CreateSignInLinkResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01B>Z<github.com/snakepit-go/snakepit/proto/snakepit/v1;snakepitv1b\x06proto3"
@@ -684,38 +1263,62 @@ func file_snakepit_v1_access_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_access_proto_rawDescData
 }
 
-var file_snakepit_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_snakepit_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_snakepit_v1_access_proto_goTypes = []any{
-	(*AccessToken)(nil),                // 0: snakepit.v1.AccessToken
-	(*CreateAccessTokenRequest)(nil),   // 1: snakepit.v1.CreateAccessTokenRequest
-	(*CreateAccessTokenResponse)(nil),  // 2: snakepit.v1.CreateAccessTokenResponse
-	(*RevokeAccessTokenRequest)(nil),   // 3: snakepit.v1.RevokeAccessTokenRequest
-	(*RevokeAccessTokenResponse)(nil),  // 4: snakepit.v1.RevokeAccessTokenResponse
-	(*ImportAccessTokensRequest)(nil),  // 5: snakepit.v1.ImportAccessTokensRequest
-	(*ImportAccessTokensResponse)(nil), // 6: snakepit.v1.ImportAccessTokensResponse
-	(*ListAccessTokensRequest)(nil),    // 7: snakepit.v1.ListAccessTokensRequest
-	(*ListAccessTokensResponse)(nil),   // 8: snakepit.v1.ListAccessTokensResponse
-	(*CreateSignInLinkRequest)(nil),    // 9: snakepit.v1.CreateSignInLinkRequest
-	(*CreateSignInLinkResponse)(nil),   // 10: snakepit.v1.CreateSignInLinkResponse
+	(*AccessToken)(nil),                 // 0: snakepit.v1.AccessToken
+	(*CreateAccessTokenRequest)(nil),    // 1: snakepit.v1.CreateAccessTokenRequest
+	(*CreateAccessTokenResponse)(nil),   // 2: snakepit.v1.CreateAccessTokenResponse
+	(*RevokeAccessTokenRequest)(nil),    // 3: snakepit.v1.RevokeAccessTokenRequest
+	(*RevokeAccessTokenResponse)(nil),   // 4: snakepit.v1.RevokeAccessTokenResponse
+	(*RotateAccessTokenRequest)(nil),    // 5: snakepit.v1.RotateAccessTokenRequest
+	(*RotateAccessTokenResponse)(nil),   // 6: snakepit.v1.RotateAccessTokenResponse
+	(*ConfirmAccessTokensRequest)(nil),  // 7: snakepit.v1.ConfirmAccessTokensRequest
+	(*ConfirmAccessTokensResponse)(nil), // 8: snakepit.v1.ConfirmAccessTokensResponse
+	(*ClientCertificate)(nil),           // 9: snakepit.v1.ClientCertificate
+	(*ListCertificatesRequest)(nil),     // 10: snakepit.v1.ListCertificatesRequest
+	(*ListCertificatesResponse)(nil),    // 11: snakepit.v1.ListCertificatesResponse
+	(*RevokeCertificateRequest)(nil),    // 12: snakepit.v1.RevokeCertificateRequest
+	(*RevokeCertificateResponse)(nil),   // 13: snakepit.v1.RevokeCertificateResponse
+	(*ImportAccessTokensRequest)(nil),   // 14: snakepit.v1.ImportAccessTokensRequest
+	(*ImportAccessTokensResponse)(nil),  // 15: snakepit.v1.ImportAccessTokensResponse
+	(*ListAccessTokensRequest)(nil),     // 16: snakepit.v1.ListAccessTokensRequest
+	(*ListAccessTokensResponse)(nil),    // 17: snakepit.v1.ListAccessTokensResponse
+	(*CreateSignInLinkRequest)(nil),     // 18: snakepit.v1.CreateSignInLinkRequest
+	(*CreateSignInLinkResponse)(nil),    // 19: snakepit.v1.CreateSignInLinkResponse
+	(*durationpb.Duration)(nil),         // 20: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),       // 21: google.protobuf.Timestamp
 }
 var file_snakepit_v1_access_proto_depIdxs = []int32{
 	0,  // 0: snakepit.v1.CreateAccessTokenRequest.token:type_name -> snakepit.v1.AccessToken
-	0,  // 1: snakepit.v1.ListAccessTokensResponse.tokens:type_name -> snakepit.v1.AccessToken
-	1,  // 2: snakepit.v1.Access.CreateAccessToken:input_type -> snakepit.v1.CreateAccessTokenRequest
-	3,  // 3: snakepit.v1.Access.RevokeAccessToken:input_type -> snakepit.v1.RevokeAccessTokenRequest
-	5,  // 4: snakepit.v1.Access.ImportAccessTokens:input_type -> snakepit.v1.ImportAccessTokensRequest
-	7,  // 5: snakepit.v1.Access.ListAccessTokens:input_type -> snakepit.v1.ListAccessTokensRequest
-	9,  // 6: snakepit.v1.Access.CreateSignInLink:input_type -> snakepit.v1.CreateSignInLinkRequest
-	2,  // 7: snakepit.v1.Access.CreateAccessToken:output_type -> snakepit.v1.CreateAccessTokenResponse
-	4,  // 8: snakepit.v1.Access.RevokeAccessToken:output_type -> snakepit.v1.RevokeAccessTokenResponse
-	6,  // 9: snakepit.v1.Access.ImportAccessTokens:output_type -> snakepit.v1.ImportAccessTokensResponse
-	8,  // 10: snakepit.v1.Access.ListAccessTokens:output_type -> snakepit.v1.ListAccessTokensResponse
-	10, // 11: snakepit.v1.Access.CreateSignInLink:output_type -> snakepit.v1.CreateSignInLinkResponse
-	7,  // [7:12] is the sub-list for method output_type
-	2,  // [2:7] is the sub-list for method input_type
-	2,  // [2:2] is the sub-list for extension type_name
-	2,  // [2:2] is the sub-list for extension extendee
-	0,  // [0:2] is the sub-list for field type_name
+	20, // 1: snakepit.v1.RotateAccessTokenRequest.overlap:type_name -> google.protobuf.Duration
+	21, // 2: snakepit.v1.ClientCertificate.issued_at:type_name -> google.protobuf.Timestamp
+	21, // 3: snakepit.v1.ClientCertificate.expires_at:type_name -> google.protobuf.Timestamp
+	9,  // 4: snakepit.v1.ListCertificatesResponse.certificates:type_name -> snakepit.v1.ClientCertificate
+	9,  // 5: snakepit.v1.RevokeCertificateResponse.certificates:type_name -> snakepit.v1.ClientCertificate
+	0,  // 6: snakepit.v1.ListAccessTokensResponse.tokens:type_name -> snakepit.v1.AccessToken
+	1,  // 7: snakepit.v1.Access.CreateAccessToken:input_type -> snakepit.v1.CreateAccessTokenRequest
+	3,  // 8: snakepit.v1.Access.RevokeAccessToken:input_type -> snakepit.v1.RevokeAccessTokenRequest
+	5,  // 9: snakepit.v1.Access.RotateAccessToken:input_type -> snakepit.v1.RotateAccessTokenRequest
+	7,  // 10: snakepit.v1.Access.ConfirmAccessTokens:input_type -> snakepit.v1.ConfirmAccessTokensRequest
+	10, // 11: snakepit.v1.Access.ListCertificates:input_type -> snakepit.v1.ListCertificatesRequest
+	12, // 12: snakepit.v1.Access.RevokeCertificate:input_type -> snakepit.v1.RevokeCertificateRequest
+	14, // 13: snakepit.v1.Access.ImportAccessTokens:input_type -> snakepit.v1.ImportAccessTokensRequest
+	16, // 14: snakepit.v1.Access.ListAccessTokens:input_type -> snakepit.v1.ListAccessTokensRequest
+	18, // 15: snakepit.v1.Access.CreateSignInLink:input_type -> snakepit.v1.CreateSignInLinkRequest
+	2,  // 16: snakepit.v1.Access.CreateAccessToken:output_type -> snakepit.v1.CreateAccessTokenResponse
+	4,  // 17: snakepit.v1.Access.RevokeAccessToken:output_type -> snakepit.v1.RevokeAccessTokenResponse
+	6,  // 18: snakepit.v1.Access.RotateAccessToken:output_type -> snakepit.v1.RotateAccessTokenResponse
+	8,  // 19: snakepit.v1.Access.ConfirmAccessTokens:output_type -> snakepit.v1.ConfirmAccessTokensResponse
+	11, // 20: snakepit.v1.Access.ListCertificates:output_type -> snakepit.v1.ListCertificatesResponse
+	13, // 21: snakepit.v1.Access.RevokeCertificate:output_type -> snakepit.v1.RevokeCertificateResponse
+	15, // 22: snakepit.v1.Access.ImportAccessTokens:output_type -> snakepit.v1.ImportAccessTokensResponse
+	17, // 23: snakepit.v1.Access.ListAccessTokens:output_type -> snakepit.v1.ListAccessTokensResponse
+	19, // 24: snakepit.v1.Access.CreateSignInLink:output_type -> snakepit.v1.CreateSignInLinkResponse
+	16, // [16:25] is the sub-list for method output_type
+	7,  // [7:16] is the sub-list for method input_type
+	7,  // [7:7] is the sub-list for extension type_name
+	7,  // [7:7] is the sub-list for extension extendee
+	0,  // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_access_proto_init() }
@@ -730,7 +1333,7 @@ func file_snakepit_v1_access_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_access_proto_rawDesc), len(file_snakepit_v1_access_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,24 +19,40 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Access_CreateAccessToken_FullMethodName  = "/snakepit.v1.Access/CreateAccessToken"
-	Access_RevokeAccessToken_FullMethodName  = "/snakepit.v1.Access/RevokeAccessToken"
-	Access_ImportAccessTokens_FullMethodName = "/snakepit.v1.Access/ImportAccessTokens"
-	Access_ListAccessTokens_FullMethodName   = "/snakepit.v1.Access/ListAccessTokens"
-	Access_CreateSignInLink_FullMethodName   = "/snakepit.v1.Access/CreateSignInLink"
+	Access_CreateAccessToken_FullMethodName   = "/snakepit.v1.Access/CreateAccessToken"
+	Access_RevokeAccessToken_FullMethodName   = "/snakepit.v1.Access/RevokeAccessToken"
+	Access_RotateAccessToken_FullMethodName   = "/snakepit.v1.Access/RotateAccessToken"
+	Access_ConfirmAccessTokens_FullMethodName = "/snakepit.v1.Access/ConfirmAccessTokens"
+	Access_ListCertificates_FullMethodName    = "/snakepit.v1.Access/ListCertificates"
+	Access_RevokeCertificate_FullMethodName   = "/snakepit.v1.Access/RevokeCertificate"
+	Access_ImportAccessTokens_FullMethodName  = "/snakepit.v1.Access/ImportAccessTokens"
+	Access_ListAccessTokens_FullMethodName    = "/snakepit.v1.Access/ListAccessTokens"
+	Access_CreateSignInLink_FullMethodName    = "/snakepit.v1.Access/CreateSignInLink"
 )
 
 // AccessClient is the client API for Access service.
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Access manages the tokens for the port of http_listen. It's served beside Host, to admins.
+// Access manages the tokens for the port of http_listen, and the certificates for the cluster's port. It's
+// served beside Host, to admins.
 type AccessClient interface {
 	// CreateAccessToken makes a token, in a cluster for all nodes. Errors: invalid_arguments; exists.
 	CreateAccessToken(ctx context.Context, in *CreateAccessTokenRequest, opts ...grpc.CallOption) (*CreateAccessTokenResponse, error)
 	// RevokeAccessToken ends a token, in a cluster on all nodes. Errors: invalid_arguments for an
 	// unknown name; no_quorum, after which this node refuses the token and tells the others later.
 	RevokeAccessToken(ctx context.Context, in *RevokeAccessTokenRequest, opts ...grpc.CallOption) (*RevokeAccessTokenResponse, error)
+	// RotateAccessToken gives a token a new secret. The former secret stays valid for a while. Errors:
+	// invalid_arguments; no_quorum; version_mismatch.
+	RotateAccessToken(ctx context.Context, in *RotateAccessTokenRequest, opts ...grpc.CallOption) (*RotateAccessTokenResponse, error)
+	// ConfirmAccessTokens accepts the suspended tokens of a restored backup again. Errors: invalid_arguments; no_quorum.
+	ConfirmAccessTokens(ctx context.Context, in *ConfirmAccessTokensRequest, opts ...grpc.CallOption) (*ConfirmAccessTokensResponse, error)
+	// ListCertificates lists the certificates of clients and operators that the nodes have issued or seen.
+	// Errors: conflict for a host that is no node.
+	ListCertificates(ctx context.Context, in *ListCertificatesRequest, opts ...grpc.CallOption) (*ListCertificatesResponse, error)
+	// RevokeCertificate ends certificates on all nodes. Errors: invalid_arguments, also for a certificate that
+	// isn't listed, which is refused all the same; no_quorum, after which this node tells the others later.
+	RevokeCertificate(ctx context.Context, in *RevokeCertificateRequest, opts ...grpc.CallOption) (*RevokeCertificateResponse, error)
 	// ImportAccessTokens moves tokens from this node's files into the registry. Errors:
 	// invalid_arguments; exists; no_quorum; version_mismatch.
 	ImportAccessTokens(ctx context.Context, in *ImportAccessTokensRequest, opts ...grpc.CallOption) (*ImportAccessTokensResponse, error)
@@ -69,6 +85,46 @@ func (c *accessClient) RevokeAccessToken(ctx context.Context, in *RevokeAccessTo
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RevokeAccessTokenResponse)
 	err := c.cc.Invoke(ctx, Access_RevokeAccessToken_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *accessClient) RotateAccessToken(ctx context.Context, in *RotateAccessTokenRequest, opts ...grpc.CallOption) (*RotateAccessTokenResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RotateAccessTokenResponse)
+	err := c.cc.Invoke(ctx, Access_RotateAccessToken_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *accessClient) ConfirmAccessTokens(ctx context.Context, in *ConfirmAccessTokensRequest, opts ...grpc.CallOption) (*ConfirmAccessTokensResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ConfirmAccessTokensResponse)
+	err := c.cc.Invoke(ctx, Access_ConfirmAccessTokens_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *accessClient) ListCertificates(ctx context.Context, in *ListCertificatesRequest, opts ...grpc.CallOption) (*ListCertificatesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListCertificatesResponse)
+	err := c.cc.Invoke(ctx, Access_ListCertificates_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *accessClient) RevokeCertificate(ctx context.Context, in *RevokeCertificateRequest, opts ...grpc.CallOption) (*RevokeCertificateResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RevokeCertificateResponse)
+	err := c.cc.Invoke(ctx, Access_RevokeCertificate_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -109,13 +165,25 @@ func (c *accessClient) CreateSignInLink(ctx context.Context, in *CreateSignInLin
 // All implementations must embed UnimplementedAccessServer
 // for forward compatibility.
 //
-// Access manages the tokens for the port of http_listen. It's served beside Host, to admins.
+// Access manages the tokens for the port of http_listen, and the certificates for the cluster's port. It's
+// served beside Host, to admins.
 type AccessServer interface {
 	// CreateAccessToken makes a token, in a cluster for all nodes. Errors: invalid_arguments; exists.
 	CreateAccessToken(context.Context, *CreateAccessTokenRequest) (*CreateAccessTokenResponse, error)
 	// RevokeAccessToken ends a token, in a cluster on all nodes. Errors: invalid_arguments for an
 	// unknown name; no_quorum, after which this node refuses the token and tells the others later.
 	RevokeAccessToken(context.Context, *RevokeAccessTokenRequest) (*RevokeAccessTokenResponse, error)
+	// RotateAccessToken gives a token a new secret. The former secret stays valid for a while. Errors:
+	// invalid_arguments; no_quorum; version_mismatch.
+	RotateAccessToken(context.Context, *RotateAccessTokenRequest) (*RotateAccessTokenResponse, error)
+	// ConfirmAccessTokens accepts the suspended tokens of a restored backup again. Errors: invalid_arguments; no_quorum.
+	ConfirmAccessTokens(context.Context, *ConfirmAccessTokensRequest) (*ConfirmAccessTokensResponse, error)
+	// ListCertificates lists the certificates of clients and operators that the nodes have issued or seen.
+	// Errors: conflict for a host that is no node.
+	ListCertificates(context.Context, *ListCertificatesRequest) (*ListCertificatesResponse, error)
+	// RevokeCertificate ends certificates on all nodes. Errors: invalid_arguments, also for a certificate that
+	// isn't listed, which is refused all the same; no_quorum, after which this node tells the others later.
+	RevokeCertificate(context.Context, *RevokeCertificateRequest) (*RevokeCertificateResponse, error)
 	// ImportAccessTokens moves tokens from this node's files into the registry. Errors:
 	// invalid_arguments; exists; no_quorum; version_mismatch.
 	ImportAccessTokens(context.Context, *ImportAccessTokensRequest) (*ImportAccessTokensResponse, error)
@@ -139,6 +207,18 @@ func (UnimplementedAccessServer) CreateAccessToken(context.Context, *CreateAcces
 }
 func (UnimplementedAccessServer) RevokeAccessToken(context.Context, *RevokeAccessTokenRequest) (*RevokeAccessTokenResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RevokeAccessToken not implemented")
+}
+func (UnimplementedAccessServer) RotateAccessToken(context.Context, *RotateAccessTokenRequest) (*RotateAccessTokenResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RotateAccessToken not implemented")
+}
+func (UnimplementedAccessServer) ConfirmAccessTokens(context.Context, *ConfirmAccessTokensRequest) (*ConfirmAccessTokensResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ConfirmAccessTokens not implemented")
+}
+func (UnimplementedAccessServer) ListCertificates(context.Context, *ListCertificatesRequest) (*ListCertificatesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListCertificates not implemented")
+}
+func (UnimplementedAccessServer) RevokeCertificate(context.Context, *RevokeCertificateRequest) (*RevokeCertificateResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RevokeCertificate not implemented")
 }
 func (UnimplementedAccessServer) ImportAccessTokens(context.Context, *ImportAccessTokensRequest) (*ImportAccessTokensResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ImportAccessTokens not implemented")
@@ -202,6 +282,78 @@ func _Access_RevokeAccessToken_Handler(srv interface{}, ctx context.Context, dec
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(AccessServer).RevokeAccessToken(ctx, req.(*RevokeAccessTokenRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Access_RotateAccessToken_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RotateAccessTokenRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServer).RotateAccessToken(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Access_RotateAccessToken_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServer).RotateAccessToken(ctx, req.(*RotateAccessTokenRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Access_ConfirmAccessTokens_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ConfirmAccessTokensRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServer).ConfirmAccessTokens(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Access_ConfirmAccessTokens_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServer).ConfirmAccessTokens(ctx, req.(*ConfirmAccessTokensRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Access_ListCertificates_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListCertificatesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServer).ListCertificates(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Access_ListCertificates_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServer).ListCertificates(ctx, req.(*ListCertificatesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Access_RevokeCertificate_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RevokeCertificateRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServer).RevokeCertificate(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Access_RevokeCertificate_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServer).RevokeCertificate(ctx, req.(*RevokeCertificateRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -274,6 +426,22 @@ var Access_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RevokeAccessToken",
 			Handler:    _Access_RevokeAccessToken_Handler,
+		},
+		{
+			MethodName: "RotateAccessToken",
+			Handler:    _Access_RotateAccessToken_Handler,
+		},
+		{
+			MethodName: "ConfirmAccessTokens",
+			Handler:    _Access_ConfirmAccessTokens_Handler,
+		},
+		{
+			MethodName: "ListCertificates",
+			Handler:    _Access_ListCertificates_Handler,
+		},
+		{
+			MethodName: "RevokeCertificate",
+			Handler:    _Access_RevokeCertificate_Handler,
 		},
 		{
 			MethodName: "ImportAccessTokens",

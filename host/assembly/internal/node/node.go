@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/assembly/internal/formation"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/takeover"
 	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/config"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/members"
@@ -46,6 +47,7 @@ type Config struct {
 	StopHost     func()                             // begins the host's shutdown, and doesn't block
 	Services     func(grpc.ServiceRegistrar)        // adds the host's services for other nodes; may be nil
 	Evacuate     func(context.Context) error        // gives other nodes the last copies of the sessions' memory; it's called only after Bind
+	IsRevoked    func(*access.Certificate) bool     // is link.Config.IsRevoked
 }
 
 // Node holds the parts that a host has only as a member of a cluster.
@@ -140,7 +142,7 @@ func (n *Node) openLink(ctx context.Context, id string) error {
 	k := n.cfg.Knobs
 	n.link, err = link.Listen(ctx, link.Config{
 		Node: id, Identity: identity, Addr: config.WithPort(k.ClusterListen), Advertise: config.WithPort(k.ClusterAdvertise),
-		Removed: n.removed, Logger: n.cfg.Logger,
+		Removed: n.removed, IsRevoked: n.cfg.IsRevoked, Logger: n.cfg.Logger,
 	})
 	return err
 }

@@ -193,7 +193,7 @@ func (l *Layer) checkCaller(job jobwire.Job, call storedCall) jobstore.Outcome {
 		return jobstore.Outcome{Verdict: jobstore.NotBegun, Err: err}
 	}
 	e := errdefs.New(errdefs.Unauthenticated, "the job hasn't run: its token %s was revoked, or has expired", job.Caller)
-	e.Hint = "make a token with that name, and retry the job"
+	e.Hint = "make a token with that name and --inherit, and retry the job"
 	return jobstore.Outcome{Verdict: jobstore.Revoked, Err: e}
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // caller is who asks about jobs.
@@ -18,28 +17,23 @@ type caller struct {
 	owner    string // the name of its token or JWT subject; empty: it's a program or user of the host
 	prefix   string // is in front of the ids and sessions that it can name
 
-	principal *access.Principal // nil: it has come by a socket or the cluster's port, or it's a worker
-	worker    *worker           // nil: it's no worker
+	principal *access.Principal
+	worker    *worker // nil: it's no worker
 }
 
 // worker is the tool that asks for its own caller.
 type worker struct{ pool, session, call string }
 
-// callerOf fails for a token's request without that token's rights, as from an earlier process that knows no jobs.
+// callerOf fails for a request without a principal.
 func callerOf(ctx context.Context, encodedIdentity string) (caller, error) {
-	c := caller{identity: encodedIdentity, principal: access.Of(ctx)}
-	if p := c.principal; p != nil {
-		c.owner, c.prefix = p.Name, prefixOf(p)
-	} else if ownerOf(encodedIdentity) != "" {
-		return c, errdefs.New(errdefs.Draining, "this connection is one of the host before its upgrade; connect again")
-	}
-	return c, nil
+	p := access.Of(ctx)
+	return caller{identity: encodedIdentity, owner: p.Owner(), prefix: prefixOf(p), principal: p}, p.Require(access.Any)
 }
 
 // callerOfWorker trusts what a worker says of its call, because a worker without a sandbox has the host's own rights.
 // Its ids have the prefix that its caller's own have.
 func (l *Layer) callerOfWorker(w worker, encodedIdentity string) caller {
-	c := caller{identity: encodedIdentity, owner: ownerOf(encodedIdentity), worker: &w}
+	c := caller{identity: encodedIdentity, owner: ownerOf(encodedIdentity), worker: &w, principal: access.Trusted()}
 	if c.owner == "" {
 		return c
 	}
@@ -73,7 +67,9 @@ func (l *Layer) ownerNamed(ctx context.Context, store jobstore.Store, name strin
 	return edge.OwnerOf(identity.Caller{Name: name, Issuer: l.cfg.Issuer})
 }
 
-func (c caller) isOperator() bool { return c.worker == nil && c.prefix == "" }
+func (c caller) isOperator() bool {
+	return c.worker == nil && c.prefix == "" && c.principal.Has(access.Operate)
+}
 
 // id returns the host's name for a job's id. A tool's ids are those of its session.
 func (c caller) id(id string) string {

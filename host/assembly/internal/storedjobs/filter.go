@@ -3,6 +3,7 @@ package storedjobs
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -18,6 +19,7 @@ const (
 // filterOf narrows a request's filter to the jobs that its caller may see. The store is nil if no job can fit.
 func (l *Layer) filterOf(ctx context.Context, r request) (jobstore.Store, jobstore.Filter, error) {
 	filter := jobstore.Filter{State: r.State, Owner: r.owner, Session: r.session(r.Session), Tool: r.Tool, Since: r.Since, Until: r.Until}
+	filter.IsUnowned = r.principal.IsClient()
 	if err := r.CheckFilter(); err != nil {
 		return nil, filter, err
 	}
@@ -40,6 +42,7 @@ func (l *Layer) list(ctx context.Context, r request) (jobwire.Page, error) {
 	if store != nil {
 		page, err = store.List(ctx, filter, r.After, min(cmp.Or(max(r.Limit, 0), defaultPage), maxPage))
 	}
+	page.Jobs = slices.DeleteFunc(page.Jobs, func(job jobwire.Job) bool { return isBeyond(r.principal, job) })
 	for i, job := range page.Jobs {
 		page.Jobs[i] = l.view(r.caller, job)
 	}
@@ -59,12 +62,12 @@ func (l *Layer) list(ctx context.Context, r request) (jobwire.Page, error) {
 func (l *Layer) changeAll(ctx context.Context, r request) (any, error) {
 	var count jobwire.Count
 	store, filter, err := l.filterOf(ctx, r)
-	filter.Spares = func(job jobwire.Job) bool { return l.refuseDeclared(job.ID) != nil }
+	filter.Spares = func(job jobwire.Job) bool { return l.refuseDeclared(job.ID) != nil || isBeyond(r.principal, job) }
 	switch {
 	case store == nil:
 	case r.Op == jobwire.RetryAll:
 		filter.State = cmp.Or(filter.State, jobwire.Failed)
-		filter.Spares = func(job jobwire.Job) bool { return l.admitAgain(r.caller, job) != nil }
+		filter.Spares = func(job jobwire.Job) bool { return l.admitAgain(r.caller, job) != nil || isBeyond(r.principal, job) }
 		count.Jobs, err = l.newRetryCheck(store, r.caller).retryAll(ctx, filter)
 	case r.isOperator():
 		count.Jobs, err = store.CancelAll(ctx, filter, errdefs.New(errdefs.Cancelled, "an operator has cancelled the job"))

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
@@ -16,11 +17,14 @@ func (l *Layer) Find(ctx context.Context, r driver.Request) (jobs.Reader, error)
 	if err != nil {
 		return nil, err
 	}
-	op, action := calls.OpOf(&r), jobstore.Store.Get
-	if op == calls.Cancel {
-		action = l.cancelBy(jobstore.Store.Cancel)
+	op := calls.OpOf(&r)
+	job, err := store.Get(ctx, r.CallID)
+	if isBeyond(access.Of(ctx), job) {
+		return nil, access.OutOfReach(r.CallID)
 	}
-	job, err := action(store, ctx, r.CallID)
+	if op == calls.Cancel && (err == nil || !access.Of(ctx).IsClient()) { // An operator can cancel a job that can't be read.
+		job, err = l.cancelBy(jobstore.Store.Cancel)(store, ctx, r.CallID)
+	}
 	if err != nil {
 		return nil, err
 	}

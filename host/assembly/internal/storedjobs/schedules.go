@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/jobstore"
@@ -171,7 +172,8 @@ func (d declaration) notInForce(why *errdefs.Error, earlier jobwire.Job) string 
 }
 
 func (k keeper) declare(ctx context.Context, id string, d declaration) error {
-	_, err := k.submit(ctx, request{Request: jobwire.Request{Op: jobwire.Submit, ID: id, Job: d.submission()}, caller: caller{identity: identity.Local}, isDeclaration: true})
+	self := caller{identity: identity.Local, principal: access.Trusted()}
+	_, err := k.submit(ctx, request{Request: jobwire.Request{Op: jobwire.Submit, ID: id, Job: d.submission()}, caller: self, isDeclaration: true})
 	if err == nil {
 		k.stored[id] = d
 	}

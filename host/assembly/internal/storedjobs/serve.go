@@ -33,6 +33,9 @@ func (l *Layer) Serve(ctx context.Context, r driver.Request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := l.checkReach(ctx, who.principal, req); err != nil {
+		return nil, err
+	}
 	return l.answer(ctx, request{Request: req, caller: who, carrier: r})
 }
 

@@ -69,6 +69,9 @@ func OwnerOf(c identity.Caller) string {
 	return ownerOf(jwt.Claims{Subject: c.Name, Issuer: c.Issuer}, c.Claims)
 }
 
+// IsOwner reports whether a name has the form of a JWT's principal.
+func IsOwner(name string) bool { return strings.HasPrefix(name, "jwt:") }
+
 // ownerOf returns the name that the host puts in front of a subject's sessions and ids. It has a colon,
 // which no token's name has, and no slash, which ends the name there. Two subjects never get the same name.
 func ownerOf(c jwt.Claims, payload []byte) string {

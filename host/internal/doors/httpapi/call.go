@@ -24,7 +24,7 @@ type toolCall struct {
 }
 
 func (a API) call(w http.ResponseWriter, r *http.Request) (err error) {
-	c := &toolCall{API: a, w: w, r: r, body: web.OpenBody(w, r, limitsOf(r.Context()).MaxBody)}
+	c := &toolCall{API: a, w: w, r: r, body: web.OpenBody(w, r, access.Of(r.Context()).MaxBody)}
 	defer c.close()
 	c.request, err = requestOf(r)
 	if err != nil {
@@ -41,13 +41,6 @@ func (a API) call(w http.ResponseWriter, r *http.Request) (err error) {
 	}
 	web.LeaveStore(r.Context()) // The header may have the word in another meaning.
 	return c.runUnlessJob(r.Context())
-}
-
-func limitsOf(ctx context.Context) *access.Principal {
-	if p := access.Of(ctx); p != nil {
-		return p
-	}
-	return access.NewPrincipal(access.Token{})
 }
 
 func (c *toolCall) run(ctx context.Context) error {

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/iotest"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/access"
 )
 
 // patienceRecorder notes the shortest time that a read of the body was given.
@@ -34,7 +36,7 @@ func TestAStreamMayPauseFromItsFirstByte(t *testing.T) {
 		})
 	}
 	for _, proxyHeader := range []string{"X-No-Proxy", "X-Forwarded-For"} {
-		r := httptest.NewRequest(http.MethodPost, "/v1/tools/total", iotest.OneByteReader(strings.NewReader("1\n2\n")))
+		r := httptest.NewRequestWithContext(access.With(t.Context(), access.Trusted()), http.MethodPost, "/v1/tools/total", iotest.OneByteReader(strings.NewReader("1\n2\n")))
 		setHeaders(r, []string{"Content-Type", "application/x-ndjson", "Accept", "application/x-ndjson", proxyHeader, "192.0.2.1"})
 		w := &patienceRecorder{ResponseRecorder: httptest.NewRecorder(), shortest: time.Hour}
 		mux.ServeHTTP(w, r)

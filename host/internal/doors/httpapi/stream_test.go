@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -55,7 +56,7 @@ type held struct {
 
 func hold(t *testing.T, h *fakeHost, headers ...string) *held {
 	t.Helper()
-	ctx, leave := context.WithCancel(t.Context())
+	ctx, leave := context.WithCancel(access.With(t.Context(), access.Trusted()))
 	request := &held{ResponseRecorder: httptest.NewRecorder(), leave: leave}
 	mux := http.NewServeMux()
 	for _, route := range h.Routes() {

@@ -8,6 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/internal/input"
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
@@ -128,6 +129,9 @@ func (h *Caller) open(ctx context.Context, r driver.Request, in any, o snakepit.
 	}
 	r.Payload, r.MorePayload = args, more
 	r.Awaited = true
+	if r.Tool == jobwire.Tool || r.Tool == driver.Result { // The engine asks for a principal only about stored jobs.
+		ctx = access.With(ctx, access.Trusted())
+	}
 	hc, err := h.Engine.Open(ctx, r)
 	if err != nil {
 		return nil, err

@@ -25,9 +25,9 @@ const (
 
 // client is the client of one request.
 type client struct {
-	principal *access.Principal // nil on standard input and output
-	session   *session          // nil for an HTTP request of a stateless revision
-	stateless bool              // it speaks firstStateless or a later revision
+	principal *access.Principal
+	session   *session // nil for an HTTP request of a stateless revision
+	stateless bool     // it speaks firstStateless or a later revision
 	abilities string
 	hasTasks  bool // it declares the extension for tasks
 	meta      object
@@ -129,12 +129,7 @@ func isLevel(name string) bool {
 	return slices.Contains([]string{"debug", "info", "notice", "warning", "error", "critical", "alert", "emergency"}, name)
 }
 
-func (c *client) owner() string {
-	if c.principal == nil {
-		return ""
-	}
-	return c.principal.Name
-}
+func (c *client) owner() string { return c.principal.Owner() }
 
 // logLevel returns the lowest level that the client takes; empty: it takes no log.
 func (c *client) logLevel() string {

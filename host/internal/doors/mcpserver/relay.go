@@ -94,9 +94,6 @@ func readsLog(knob string, p *access.Principal) bool {
 }
 
 func (n *node) serveRelay(ctx context.Context, args []byte) ([]byte, error) {
-	if access.Of(ctx) != nil {
-		return nil, errdefs.New(errdefs.PermissionDenied, "only workers and nodes may call a relay")
-	}
 	var m message
 	if err := unseal(args, &m); err != nil {
 		return nil, errdefs.Wrap(errdefs.InvalidArguments, err, "the message for an MCP client")
@@ -165,7 +162,7 @@ func checkForm(q mcptool.Question, answer mcptool.Answer) error {
 func (n *node) send(ctx context.Context, relay string, m message) (r reply) {
 	payload, err := seal(m)
 	if err == nil {
-		err = n.Host.Run(access.With(ctx, nil), driver.Request{Tool: relay, Payload: payload}, func(got driver.Message) error {
+		err = n.Host.Run(access.With(ctx, access.Trusted()), driver.Request{Tool: relay, Payload: payload}, func(got driver.Message) error {
 			return unseal(got.Payload, &r)
 		})
 	}

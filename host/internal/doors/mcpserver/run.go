@@ -30,7 +30,7 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcptool.Jo
 	if in.hasOwnKey || (in.key != "" && in.task == "") {
 		spec.Call = digest(spec.Owner, in.key, req.Pool, req.Tool, string(req.Session), canonical(in.arguments))
 	}
-	if c.principal != nil { // Calls can outlast their requests, so the listener's count misses them.
+	if c.principal.IsBearer() { // Calls can outlast their requests, so the listener's count misses them.
 		spec.Limit = c.principal.MaxRequests
 	}
 	return n.jobs.Start(ctx, spec, func(ctx context.Context, job *mcptool.Job) *mcptool.End {

@@ -109,7 +109,7 @@ type server struct {
 	*node
 
 	mcp    *mcp.Server
-	rights *access.Principal // has only Pools and Tools; nil on standard input and output
+	rights *access.Principal // only its Pools and Tools count
 
 	lacksSessions   bool // its clients have no sessions of their own
 	hasSeveralPools atomic.Bool

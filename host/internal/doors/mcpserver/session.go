@@ -23,7 +23,7 @@ import (
 // session is one node's record of a client. It keeps nothing whose size the client chooses.
 type session struct {
 	id    string
-	owner atomic.Pointer[access.Principal] // keeps its name; closes the host's sessions; nil on standard input and output
+	owner atomic.Pointer[access.Principal] // keeps its name; closes the host's sessions
 	pipe  messageWriter                    // nil over HTTP
 	ended chan struct{}
 

@@ -11,6 +11,7 @@ import (
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	"github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/sleep"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -18,8 +19,10 @@ import (
 // ServeStdio serves one client until its input or ctx ends.
 func ServeStdio(ctx context.Context, cfg Config, in io.Reader, out io.Writer) error {
 	n := newNode(cfg)
-	n.stdio = newSession(rand.Text(), nil)
-	s := newServer(n, nil)
+	user := access.Trusted()
+	ctx = access.With(ctx, user)
+	n.stdio = newSession(rand.Text(), user)
+	s := newServer(n, user)
 	s.mcp.AddReceivingMiddleware(s.withOpenRevision)
 	awaitHost := s.attach(ctx)
 	defer n.closeHostSessions(ctx, n.stdio)

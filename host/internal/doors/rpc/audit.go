@@ -33,6 +33,8 @@ type Target struct {
 	Role    string   `json:"role,omitempty"`   // of a new token
 	Force   bool     `json:"force,omitempty"`  // a session's calls are cancelled
 
+	Certificate string `json:"certificate,omitempty"` // its name or its serial number
+
 	Jobs map[string]string `json:"jobs,omitempty"` // the rest of a filter of jobs
 }
 
@@ -68,6 +70,12 @@ func targetOf(req any) (t Target) {
 		t.Tokens, t.Role = []string{r.GetToken().GetName()}, r.GetToken().GetRole()
 	case *snakepitv1.RevokeAccessTokenRequest:
 		t.Tokens = []string{r.GetName()}
+	case *snakepitv1.RotateAccessTokenRequest:
+		t.Tokens = []string{r.GetName()}
+	case *snakepitv1.ConfirmAccessTokensRequest:
+		t.Tokens = r.GetNames()
+	case *snakepitv1.RevokeCertificateRequest:
+		t.Certificate = r.GetName() + r.GetSerial()
 	case *snakepitv1.ImportAccessTokensRequest:
 		t.Tokens = r.GetNames()
 	}
@@ -75,15 +83,15 @@ func targetOf(req any) (t Target) {
 }
 
 // isAudited reports whether the audit log gets a request.
-func (a *api) isAudited(ctx context.Context, op *policy.Policy, req any) bool {
+func isAudited(ctx context.Context, op *policy.Policy, req any) bool {
 	if op.GetAudit() == snakepitv1.OperationPolicy_AUDIT_BY_OPERATOR {
-		return a.isByOperator(ctx, req)
+		return isByOperator(ctx, req)
 	}
 	return op.GetAudit() == snakepitv1.OperationPolicy_AUDIT_ALWAYS
 }
 
 func (a *api) audit(ctx context.Context, method string, op *policy.Policy, req any, err error) {
-	if a.cfg.Audit == nil || !a.isAudited(ctx, op, req) {
+	if a.cfg.Audit == nil || !isAudited(ctx, op, req) {
 		return
 	}
 	t := targetOf(req)
@@ -99,6 +107,8 @@ func (a *api) audit(ctx context.Context, method string, op *policy.Policy, req a
 		Tokens:  cutAll(t.Tokens),
 		Role:    names.Cut(t.Role),
 		Force:   t.Force,
+
+		Certificate: names.Cut(t.Certificate),
 	}
 	a.cfg.Audit(ctx, path.Base(method), t, err)
 }
@@ -106,12 +116,9 @@ func (a *api) audit(ctx context.Context, method string, op *policy.Policy, req a
 // isByOperator reports whether a session is closed or copied with an operator's token, by force, or by the
 // command line. Programs on the socket do that to their own sessions so often that they would push all else
 // out of the audit log.
-func (a *api) isByOperator(ctx context.Context, req any) bool {
-	if p := access.Of(ctx); p != nil {
+func isByOperator(ctx context.Context, req any) bool {
+	if p := access.Of(ctx); p.IsBearer() || !p.Has(access.Operate) {
 		return p.Has(access.Operate)
-	}
-	if a.cfg.MayOperate != nil && !a.cfg.MayOperate(ctx) {
-		return false
 	}
 	r, _ := req.(*snakepitv1.CloseSessionRequest)
 	return r.GetTerminate() || len(metadata.ValueFromIncomingContext(ctx, "snakepit-command")) > 0

@@ -205,6 +205,9 @@ func (a *api) CloseSession(ctx context.Context, req *snakepitv1.CloseSessionRequ
 	if req.GetTerminate() {
 		end = a.engine.TerminateSession
 	}
+	if err := access.Of(ctx).CheckReach(req.GetSession()); err != nil {
+		return nil, err
+	}
 	id := driver.SessionID(access.Of(ctx).Own(req.GetSession()))
 	if err := end(a.nesting.within(ctx, req.GetParent()), id); err != nil {
 		return nil, err

@@ -14,10 +14,13 @@ import (
 func (a *api) CopySession(ctx context.Context, req *snakepitv1.CopySessionRequest) (*snakepitv1.CopySessionResponse, error) {
 	p := access.Of(ctx)
 	from, to := driver.SessionID(p.Own(req.GetSession())), driver.SessionID(p.Own(req.GetTo()))
+	if err := p.CheckReach(string(from), string(to)); err != nil {
+		return nil, err
+	}
 	if err := a.checkPoolOfSession(ctx, p, from); err != nil {
 		return nil, err
 	}
-	if p != nil && string(to) != req.GetTo() {
+	if string(to) != req.GetTo() {
 		ctx = sessions.ByCaller(ctx, p.Name)
 	}
 	if err := a.engine.CopySession(a.nesting.within(ctx, req.GetParent()), from, to); err != nil {

@@ -9,8 +9,10 @@ import (
 	"sync"
 
 	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/tap"
 
 	"github.com/snakepit-go/snakepit/cluster/link"
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/internal/sockets"
 )
@@ -19,6 +21,24 @@ import (
 type clientIdentity struct {
 	once    sync.Once
 	encoded string
+
+	principal *access.Principal // only the connection's reader uses it
+}
+
+// withPrincipal gives each request the principal of its connection. gRPC calls it on the connection's reader.
+func (a *api) withPrincipal(ctx context.Context, _ *tap.Info) (context.Context, error) {
+	p, ok := peer.FromContext(ctx)
+	if !ok {
+		return ctx, nil
+	}
+	from, ok := p.Addr.(clientAddr)
+	if !ok {
+		return ctx, nil
+	}
+	if from.who.principal == nil {
+		from.who.principal = a.cfg.Identify(ctx)
+	}
+	return access.With(ctx, from.who.principal), nil
 }
 
 // identityOf returns the caller of a request at a socket or at the cluster's port. At the HTTP port,

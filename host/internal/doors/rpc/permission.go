@@ -23,12 +23,16 @@ func policyOf(method string) (*policy.Policy, error) {
 	return nil, e
 }
 
-// checkPermission refuses a caller what only operators may do.
-func (a *api) checkPermission(ctx context.Context, method string) error {
-	if p := access.Of(ctx); p != nil {
+// checkPermission refuses a method that the request's principal may not use.
+func checkPermission(ctx context.Context, method string) error {
+	p := access.Of(ctx)
+	if err := p.Valid(); err != nil {
+		return err
+	}
+	if !p.IsClient() {
 		return p.Require(RoleOf(method))
 	}
-	if a.cfg.MayOperate == nil || policy.Of(method).GetForCallers() || a.cfg.MayOperate(ctx) {
+	if policy.Of(method).GetForCallers() {
 		return nil
 	}
 	e := errdefs.New(errdefs.PermissionDenied, "this client's certificate is a caller's, and %s is for operators", path.Base(method))

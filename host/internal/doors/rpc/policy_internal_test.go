@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -21,20 +22,20 @@ import (
 func TestReleasedOperationsKeepTheirRights(t *testing.T) {
 	t.Parallel()
 	policytest.Check(t, "role", func(method string) string { return string(RoleOf(method)) })
-	forCaller := &api{cfg: Config{MayOperate: func(context.Context) bool { return false }}}
-	policytest.CheckFlag(t, "callers", func(method string) bool { return forCaller.checkPermission(t.Context(), method) == nil })
+	caller := access.With(t.Context(), access.NewCertified(access.Certificate{Expires: time.Now().Add(time.Hour)}, emptyRoster{}))
+	policytest.CheckFlag(t, "callers", func(method string) bool { return checkPermission(caller, method) == nil })
 	policytest.CheckFlag(t, "work", isWork)
 	policytest.CheckFlag(t, "subscription", isSubscription)
 }
 
 func TestReleasedOperationsKeepTheirAudit(t *testing.T) {
 	t.Parallel()
-	byCommand := metadata.Pairs("snakepit-command", "yes")
+	local, byCommand := access.With(t.Context(), access.Trusted()), metadata.Pairs("snakepit-command", "yes")
 	policytest.Check(t, "audit", func(method string) string {
 		switch {
-		case reachesAuditLog(t.Context(), t, method):
+		case reachesAuditLog(local, t, method):
 			return "always"
-		case reachesAuditLog(metadata.NewIncomingContext(t.Context(), byCommand), t, method):
+		case reachesAuditLog(metadata.NewIncomingContext(local, byCommand), t, method):
 			return "operator"
 		}
 		return policytest.None
@@ -114,7 +115,7 @@ func TestOtherMethodsOfGRPCAreForAdmins(t *testing.T) {
 	if role := RoleOf(method); role != access.Admin {
 		t.Errorf("its role is %s", role)
 	}
-	if !reachesAuditLog(t.Context(), t, method) {
+	if !reachesAuditLog(access.With(t.Context(), access.Trusted()), t, method) {
 		t.Error("it isn't audited")
 	}
 }

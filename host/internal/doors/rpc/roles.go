@@ -63,7 +63,7 @@ func (a *api) poolOf(ctx context.Context, t Target) string {
 // statusFor is what a token may read of the status. The other nodes are left out, because a token
 // can't use their ports.
 func statusFor(p *access.Principal, st *snakepitv1.StatusResponse) *snakepitv1.StatusResponse {
-	if p != nil {
+	if p.IsBearer() {
 		st.OtherNodes = nil
 	}
 	if p.Has(access.Read) {

@@ -76,12 +76,11 @@ type Config struct {
 	MaxClients func() int
 	// Cluster answers for the host's node; the zero value: the host isn't a node.
 	Cluster Cluster
-	// Credentials tell who a client is, for MayOperate; nil: clients aren't identified.
+	// Credentials tell who a client is, for Identify; nil: clients aren't identified.
 	Credentials credentials.TransportCredentials
-	// MayOperate reports whether the client of a request may change the host and its
-	// cluster. Other clients may call tools and use sessions. Nil: all may. It mustn't
-	// block.
-	MayOperate func(ctx context.Context) bool
+	// Identify returns the principal of a connection that Serve has accepted, given the context of its first request.
+	// Nil: all who can connect are trusted. It mustn't block.
+	Identify func(ctx context.Context) *access.Principal
 	// Audit is called after each request by which an operator has changed something, or tried to; may be nil.
 	Audit func(ctx context.Context, action string, t Target, err error)
 	// Access manages the tokens of http_listen; nil: that isn't served.
@@ -139,6 +138,9 @@ func NewServer(engine *host.Host, cfg Config) *Server {
 	if cfg.StopTimeout == nil {
 		cfg.StopTimeout = func() time.Duration { return stopTimeout }
 	}
+	if cfg.Identify == nil {
+		cfg.Identify = func(context.Context) *access.Principal { return access.Trusted() }
+	}
 	a := &api{engine: engine, cfg: cfg, clients: newClientLimit(cfg.MaxClients, cfg.Logger), draining: make(chan struct{}), ending: make(chan struct{}), stopped: make(chan struct{})}
 	return &Server{api: a, methods: newLocalMethods(a)}
 }
@@ -148,7 +150,7 @@ func NewServer(engine *host.Host, cfg Config) *Server {
 // listeners. Call it once.
 func (s *Server) Serve(ctx context.Context, listeners ...net.Listener) error {
 	g := grpc.NewServer(
-		grpc.Creds(s.api.cfg.Credentials),
+		grpc.Creds(s.api.cfg.Credentials), grpc.InTapHandle(s.api.withPrincipal),
 		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxSendMsgSize(maxMessage),
 		grpc.InitialWindowSize(window), grpc.InitialConnWindowSize(4*window),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute, Timeout: 20 * time.Second}),
@@ -337,7 +339,7 @@ func (a *api) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo,
 // admit refuses a request that its client may not make, or for which there's no room. The
 // request counts until the function that it returns is called.
 func (a *api) admit(ctx context.Context, method string) (end func(), err error) {
-	if err := a.checkPermission(ctx, method); err != nil {
+	if err := checkPermission(ctx, method); err != nil {
 		return nil, err
 	}
 	return a.clients.begin(ctx, method)

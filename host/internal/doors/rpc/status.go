@@ -35,7 +35,7 @@ func (a *api) Status(ctx context.Context, _ *snakepitv1.StatusRequest) (*snakepi
 		resp.IsNode = true
 	}
 	if a.cfg.Warnings != nil {
-		resp.Warnings = a.cfg.Warnings(access.Of(ctx).Has(access.Operate))
+		resp.Warnings = a.cfg.Warnings(access.Of(ctx).ReadsTexts())
 	}
 	if a.cfg.Deploys != nil {
 		resp.Deployed = a.cfg.Deploys.Summary()
@@ -97,6 +97,7 @@ func workerOf(w poolstatus.Worker) *snakepitv1.WorkerStatus {
 // ListSessions implements snakepitv1.HostServer.
 func (a *api) ListSessions(ctx context.Context, req *snakepitv1.ListSessionsRequest) (*snakepitv1.ListSessionsResponse, error) {
 	q := replicated.SessionQuery{Pool: req.GetPool(), Search: req.GetSearch(), After: req.GetAfter(), Limit: int(req.GetLimit())}
+	q.Shows = access.Of(ctx).Reaches
 	list, n, err := a.engine.SessionPage(ctx, q)
 	if err != nil {
 		return nil, err

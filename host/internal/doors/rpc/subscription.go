@@ -21,7 +21,7 @@ func isSubscription(method string) bool { return policy.Of(method).GetSubscripti
 func endSubscriptions(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p := access.Of(r.Context())
-		if p == nil || !isSubscription(r.URL.Path) {
+		if !isSubscription(r.URL.Path) {
 			next.ServeHTTP(w, r)
 			return
 		}

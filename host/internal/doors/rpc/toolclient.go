@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/internal/tracing"
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -87,7 +88,11 @@ func (c *toolClient) run(ss serveStream, engine *host.Host) error {
 // offer makes a function of the client's a host tool, and tells the client the result.
 func (c *toolClient) offer(ctx context.Context, engine *host.Host, offer *snakepitv1.HostTool) error {
 	name := offer.GetTool().GetName()
-	if err := c.add(engine, offer); err != nil {
+	err := access.Of(ctx).CheckOffer(name)
+	if err == nil {
+		err = c.add(engine, offer)
+	}
+	if err != nil {
 		refused := &snakepitv1.OfferRefused{Name: name, Error: errdefs.ToProto(err)}
 		return c.send(ctx, &snakepitv1.ServeResponse{Kind: &snakepitv1.ServeResponse_Refused{Refused: refused}, Withdraws: true})
 	}

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -65,7 +66,7 @@ func TestListForACallWaitsAsTheCallWould(t *testing.T) {
 					time.AfterFunc(c.stopsAt, stop)
 				}
 				began := time.Now()
-				list, err := (&api{engine: engine}).ListTools(access.With(t.Context(), c.principal), &snakepitv1.ListToolsRequest{Pool: "ml", ForCall: c.call})
+				list, err := (&api{engine: engine}).ListTools(access.With(t.Context(), cmp.Or(c.principal, access.Trusted())), &snakepitv1.ListToolsRequest{Pool: "ml", ForCall: c.call})
 				if errdefs.ReasonOf(err) != c.reason || len(list.GetTools()) != c.tools || time.Since(began) != c.waits {
 					t.Errorf("after %s: %v, %v", time.Since(began), list, err)
 				}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -25,7 +26,7 @@ func TestRequestHasAllThatTheInvocationSays(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := new(api).requestOf(t.Context(), &snakepitv1.Invocation{
+	got, err := new(api).requestOf(access.With(t.Context(), access.Trusted()), &snakepitv1.Invocation{
 		Tool: "t", Pool: "p", Session: "s", MustExist: true, Idempotent: true, Metadata: map[string]string{"a": "b"},
 		Caller: "c", Priority: -1, Affinity: "strict_queue", Concurrent: true, Availability: "local",
 	}, []byte("{}"), codec)

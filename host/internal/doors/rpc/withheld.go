@@ -13,9 +13,9 @@ import (
 // although the role read shows the status and the deploys.
 const withheld = "(the role operate shows the text)"
 
-// withholdFrom takes those texts out of an answer, unless its reader is an operator.
+// withholdFrom takes those texts out of an answer, unless its reader may read them.
 func withholdFrom(ctx context.Context, answer any) {
-	if access.Of(ctx).Has(access.Operate) {
+	if access.Of(ctx).ReadsTexts() {
 		return
 	}
 	switch a := answer.(type) {

@@ -51,8 +51,10 @@ func newSite(t *testing.T, cfg edge.Config) site {
 
 func echo(w http.ResponseWriter, r *http.Request) error {
 	var call driver.Request
-	if err := access.Of(r.Context()).AdmitFrom(r.Context(), &call, nil); err != nil {
-		return err
+	if p := access.Of(r.Context()); p != nil { // A public route has none.
+		if err := p.AdmitFrom(r.Context(), &call, nil); err != nil {
+			return err
+		}
 	}
 	Write(w, "text/plain", fmt.Appendf(nil, "<%s %s> %s", r.PathValue("name"), r.URL.RawQuery, call.Identity))
 	return nil
