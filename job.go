@@ -156,6 +156,11 @@ func (j *Job) Retry(ctx context.Context) error {
 	return j.ask(ctx, jobwire.Request{Op: jobwire.Retry, ID: j.ID})
 }
 
+// Delete deletes an ended job, as [DeleteJobs] does. Errors: conflict for an unfinished job, or one that another job still needs.
+func (j *Job) Delete(ctx context.Context) error {
+	return j.ask(ctx, jobwire.Request{Op: jobwire.Delete, ID: j.ID})
+}
+
 func (j *Job) ask(ctx context.Context, request jobwire.Request, opts ...CallOption) error {
 	var answer jobwire.Job
 	if err := j.caller.Call(ctx, jobwire.Tool, request, &answer, opts...); err != nil {

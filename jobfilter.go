@@ -64,6 +64,13 @@ func RetryJobs(ctx context.Context, c Caller, filter JobFilter) (int, error) {
 	return changeJobs(ctx, c, filter.request(jobwire.RetryAll))
 }
 
+// DeleteJobs deletes the ended jobs that fit a filter, with their arguments, results and attempts, and counts them. Their ids are
+// then free, so a repeated submission runs again. After an error, some may be deleted. Errors: invalid_arguments for an empty
+// filter or an unfinished State; conflict if it has kept jobs whose outcomes other jobs still need, and has deleted the others.
+func DeleteJobs(ctx context.Context, c Caller, filter JobFilter) (int, error) {
+	return changeJobs(ctx, c, filter.request(jobwire.DeleteAll))
+}
+
 func changeJobs(ctx context.Context, c Caller, request jobwire.Request) (int, error) {
 	var count jobwire.Count
 	err := c.Call(ctx, jobwire.Tool, request, &count)

@@ -232,4 +232,15 @@ func TestRecordsFiltersAndNeedsByHTTPAndTheCommandLine(t *testing.T) {
 	d.wantOutput(t, "submit user --id b --needs a")
 	d.wantOutput(t, "jobs cancel b --with-needs", "cancelled job=b")
 	d.wantFailure(t, "cancelled", "result", "a")
+
+	other := d.token(t, "other")
+	d.want(t, other, "POST /v1/jobs/delete?state=done", "", `200 application/json {"jobs":0}`)
+	d.want(t, other, "DELETE /v1/jobs/sum/record", "", "404")
+	d.want(t, shop, "POST /v1/jobs/delete", "", "422")
+	d.want(t, shop, "POST /v1/jobs/delete?state=queued", "", "422")
+	d.want(t, shop, "DELETE /v1/jobs/sum/record", "", `200 application/json {"jobs":1}`)
+	d.want(t, shop, "POST /v1/jobs/delete?state=cancelled", "", `200 application/json {"jobs":2}`)
+	d.want(t, shop, "GET /v1/jobs/later/record", "", "404")
+	d.wantOutput(t, "jobs delete b", "deleted job=b")
+	d.wantOutput(t, "jobs delete --tool need", "deleted jobs=1")
 }

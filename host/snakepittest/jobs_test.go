@@ -204,5 +204,10 @@ func TestJobRunsAfterThoseThatItNeeds(t *testing.T) {
 		}
 		h.want(sum.CancelWithNeeds(ctx), "")
 		h.want(bad.Result(ctx, nil), errdefs.Cancelled)
+		h.want(late.Delete(ctx), errdefs.Conflict) // sum may be retried
+		if n, err := snakepit.DeleteJobs(ctx, h, snakepit.JobFilter{Tool: "note"}); n != 4 || err != nil {
+			h.t.Errorf("%d are deleted, %v", n, err)
+		}
+		h.want(late.Refresh(ctx), errdefs.CallNotFound)
 	})
 }

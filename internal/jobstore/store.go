@@ -108,6 +108,11 @@ type Jobs interface {
 	Retry(ctx context.Context, id string) (jobwire.Job, error)
 	// RetryAll retries the jobs that fit a filter with a state, the oldest first, and counts them.
 	RetryAll(ctx context.Context, filter Filter) (int64, error)
+	// Delete removes an ended job with its arguments, result and attempts, and returns it as it was. It fails with conflict for an
+	// unfinished job, and for one whose outcome another job still needs.
+	Delete(ctx context.Context, id string) (jobwire.Job, error)
+	// DeleteAll deletes the ended jobs that fit a filter, and counts them. It fails with conflict if it has kept some that are needed.
+	DeleteAll(ctx context.Context, filter Filter) (int64, error)
 	List(ctx context.Context, filter Filter, after string, limit int) (jobwire.Page, error)
 	// Total counts the jobs that fit a filter. It gives a lower bound if each index for the filter has more than most entries.
 	Total(ctx context.Context, filter Filter, most int) (jobwire.Total, error)

@@ -67,6 +67,8 @@ func (r Request) CheckFilter() error {
 		return errdefs.New(errdefs.InvalidArguments, "say which jobs are meant: by state, tool, session, caller, the start of their id, or time")
 	case r.Op == RetryAll && r.State != "" && r.State != Failed && r.State != Cancelled:
 		return errdefs.New(errdefs.InvalidArguments, "only failed or cancelled jobs are retried, and no %s ones", r.State)
+	case r.Op == DeleteAll && (r.State == Queued || r.State == Running):
+		return errdefs.New(errdefs.InvalidArguments, "only jobs that have ended are deleted, and no %s ones; cancel those first", r.State)
 	}
 	return nil
 }

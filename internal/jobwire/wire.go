@@ -40,6 +40,10 @@ const (
 	RetryAll  Op = "retry_all"
 	// Retry makes a failed or cancelled job due now, and answers with a [Job]. Any other job gives conflict.
 	Retry Op = "retry"
+	// Delete removes an ended job, and answers with the [Job] as it was. DeleteAll removes the ended jobs that fit a filter, and
+	// answers with a [Count]. Both give conflict for a job whose outcome another job still needs, and leave that job.
+	Delete    Op = "delete"
+	DeleteAll Op = "delete_all"
 	// List answers with a [Page]: running jobs, then queued ones by their due times, then ended ones, the latest first.
 	// With a Prefix, the order is that of the ids.
 	List Op = "list"
@@ -206,7 +210,7 @@ type Total struct {
 	IsLowerBound bool `json:"at_least,omitempty"` // counting has stopped early, so more may fit
 }
 
-// Count answers [CancelAll] and [RetryAll].
+// Count answers [CancelAll], [RetryAll] and [DeleteAll].
 type Count struct {
 	Jobs int64 `json:"jobs"`
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/output"
 )
 
-// changedJobs is what `jobs cancel` or `jobs retry` has done with a filter.
+// changedJobs is what `jobs cancel`, `jobs retry` or `jobs delete` has done with a filter.
 type changedJobs struct {
 	Caller string `json:"caller,omitempty" doc:"the token or JWT subject of --caller"`
 	Jobs   int64  `json:"jobs" doc:"how many jobs were changed"`
@@ -52,6 +52,20 @@ fields. With a filter, the command retries the other jobs, and then fails with b
 	})
 }
 
+func (p *program) jobsDeleteCommand() *cobra.Command {
+	return p.jobsChangeCommand(&jobwire.Request{}, jobwire.Delete, jobwire.DeleteAll, &cobra.Command{
+		Use:   "delete ID... | FILTER",
+		Short: "Delete jobs that have ended",
+		Long: `Delete jobs with their arguments, results and attempts: those with some ids, or all ended ones that fit a
+filter. A deleted job's id is free, so a repeated submission runs again.
+
+A job stays while another job needs its outcome, and may still run or be retried. With a filter, the command
+deletes the other jobs, and then fails with both counts.`,
+		Example: `  snakepit jobs delete summary-7
+  snakepit jobs delete --tool index --state failed`,
+	})
+}
+
 // jobsChangeCommand completes a command that does one thing with each of some ids, or another with a filter.
 func (p *program) jobsChangeCommand(request *jobwire.Request, byID, byFilter jobwire.Op, cmd *cobra.Command) *cobra.Command {
 	cmd.Args, cmd.ValidArgsFunction = idsOrFilter(request), cobra.NoFileCompletions
@@ -76,10 +90,7 @@ func (p *program) changeAllJobs(ctx context.Context, e backend.Host, request job
 	if p.json() {
 		return output.JSON(p.stdout, changedJobs{Caller: request.Caller, Jobs: count.Jobs})
 	}
-	what := "cancelled"
-	if request.Op == jobwire.RetryAll {
-		what = "retried"
-	}
+	what := map[jobwire.Op]string{jobwire.CancelAll: "cancelled", jobwire.RetryAll: "retried", jobwire.DeleteAll: "deleted"}[request.Op]
 	if request.Caller != "" {
 		what += " caller=" + output.Cell(request.Caller)
 	}
@@ -98,15 +109,19 @@ func (p *program) changeJobs(ctx context.Context, e backend.Host, request jobwir
 		}
 		changed = append(changed, job.View())
 	}
-	return cmp.Or(failure, p.printChangedJobs(changed))
+	return cmp.Or(failure, p.printChangedJobs(request.Op, changed))
 }
 
-func (p *program) printChangedJobs(jobs []jobwire.View) error {
+func (p *program) printChangedJobs(op jobwire.Op, jobs []jobwire.View) error {
 	if p.json() {
 		return output.JSON(p.stdout, jobs)
 	}
 	for _, j := range jobs {
-		if _, err := fmt.Fprintf(p.stdout, "%s job=%s\n", jobStateText(j), output.Cell(j.ID)); err != nil {
+		state := jobStateText(j)
+		if op == jobwire.Delete {
+			state = "deleted"
+		}
+		if _, err := fmt.Fprintf(p.stdout, "%s job=%s\n", state, output.Cell(j.ID)); err != nil {
 			return err
 		}
 	}

@@ -64,6 +64,8 @@ func rules() map[string]func(*rig) {
 		"a failed job outlasts its id":            failedJobOutlastsItsID,
 		"old records give way to new jobs":        oldRecordsGiveWayToNewJobs,
 		"filters find and change jobs":            filtersFindAndChangeJobs,
+		"only ended jobs are deleted":             onlyEndedJobsAreDeleted,
+		"a needed job goes only with its needer":  neededJobIsDeletedOnlyWithItsNeeder,
 		"a job waits for those that it needs":     jobWaitsForThoseThatItNeeds,
 		"needs bind to jobs and not to ids":       needsBindToJobsAndNotToIDs,
 		"a needed result stays until it's read":   neededResultStaysUntilItIsRead,

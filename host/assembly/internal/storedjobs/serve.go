@@ -97,6 +97,10 @@ func (l *Layer) act(ctx context.Context, r request) (any, error) {
 		return l.audited(ctx, r, "CancelJobs", l.changeAll)
 	case jobwire.RetryAll:
 		return l.audited(ctx, r, "RetryJobs", l.changeAll)
+	case jobwire.Delete:
+		return l.audited(ctx, r, "DeleteJob", l.deleteOne)
+	case jobwire.DeleteAll:
+		return l.audited(ctx, r, "DeleteJobs", l.deleteAll)
 	case jobwire.Pause:
 		return l.audited(ctx, r, "PauseJobs", l.operate)
 	case jobwire.Resume:

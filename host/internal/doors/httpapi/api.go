@@ -39,6 +39,8 @@ func (a API) Routes() []web.Route {
 		{Pattern: "GET /v1/jobs", Role: access.Call, Serve: a.listJobs},
 		{Pattern: "DELETE /v1/jobs", Role: access.Call, Serve: a.changeJobs(jobwire.CancelAll)},
 		{Pattern: "POST /v1/jobs/retry", Role: access.Call, Serve: a.changeJobs(jobwire.RetryAll)},
+		{Pattern: "POST /v1/jobs/delete", Role: access.Call, Serve: a.changeJobs(jobwire.DeleteAll)},
+		{Pattern: "DELETE /v1/jobs/{id}/record", Role: access.Call, Serve: a.deleteJob},
 		{Pattern: "GET /v1/jobs/{id}/record", Role: access.Call, Serve: a.getRecord},
 		{Pattern: "POST /v1/jobs/{id}/retry", Role: access.Call, Serve: a.retryJob},
 		{Pattern: "GET /v1/jobs/{id}", Role: access.Call, Serve: a.getJob},

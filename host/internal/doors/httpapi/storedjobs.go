@@ -82,6 +82,13 @@ func (a API) acceptJob(w http.ResponseWriter, r *http.Request, request jobwire.R
 	return nil
 }
 
+func (a API) deleteJob(w http.ResponseWriter, r *http.Request) error {
+	if err := a.askJobs(r.Context(), jobwire.Request{Op: jobwire.Delete, ID: r.PathValue("id")}, &jobwire.Job{}); err != nil {
+		return err
+	}
+	return web.WriteJSON(w, jobwire.Count{Jobs: 1})
+}
+
 func (a API) getRecord(w http.ResponseWriter, r *http.Request) error {
 	var record jobwire.Record
 	if err := a.askJobs(r.Context(), jobwire.Request{Op: jobwire.Read, ID: r.PathValue("id")}, &record); err != nil {

@@ -89,11 +89,22 @@ func jobFilter() []object {
 
 // changeJobs describes an operation on all jobs that fit a filter.
 func changeJobs(name, summary string) object {
-	count := object{"type": "object", "required": []string{"jobs"}, "properties": object{"jobs": described("integer", "How many jobs were changed.")}}
 	return object{
 		"operationId": "snakepit." + name, "tags": []string{"jobs"}, "summary": summary + " It needs at least one filter, and each with a value.", "parameters": jobFilter(),
-		"responses": object{"200": object{"description": "They are changed.", "content": object{typeJSON: object{"schema": count}}}, "default": problemResponse()},
+		"responses": countResponses(),
 	}
+}
+
+func deleteJob(id object) object {
+	return object{
+		"operationId": "snakepit.delete_job", "tags": []string{"jobs"}, "summary": "Deletes an ended job with its arguments, its result and its attempts.",
+		"parameters": []object{id}, "responses": countResponses(),
+	}
+}
+
+func countResponses() object {
+	count := object{"type": "object", "required": []string{"jobs"}, "properties": object{"jobs": described("integer", "How many jobs were changed.")}}
+	return object{"200": object{"description": "They are changed.", "content": object{typeJSON: object{"schema": count}}}, "default": problemResponse()}
 }
 
 func getRecord(id object) object {

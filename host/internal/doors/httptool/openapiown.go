@@ -50,10 +50,11 @@ func ownPaths() object {
 	return object{
 		"/v1/jobs":                    object{"post": submitJob(), "get": listJobs(), "delete": changeJobs("cancel_jobs", "Cancels the unfinished jobs that fit a filter.")},
 		"/v1/jobs/retry":              object{"post": changeJobs("retry_jobs", "Runs the failed jobs again that fit a filter, or with that state the cancelled ones.")},
+		"/v1/jobs/delete":             object{"post": changeJobs("delete_jobs", "Deletes the ended jobs that fit a filter.")},
 		"/v1/jobs/{id}":               job,
 		"/v1/jobs/{id}/retry":         object{"post": retryJob(id)},
 		"/v1/jobs/{id}/with-needs":    object{"delete": cancelJob("cancel_job_with_needs", "Cancels a job and the jobs that it needs.", id)},
-		"/v1/jobs/{id}/record":        object{"get": getRecord(id)},
+		"/v1/jobs/{id}/record":        object{"get": getRecord(id), "delete": deleteJob(id)},
 		"/v1/sessions/{session}/copy": object{"post": copySession()},
 	}
 }

@@ -61,7 +61,9 @@ func (q *Queue) Answer(r jobwire.Request, isDeclared bool) (any, error) {
 		return q.list(r), r.CheckFilter()
 	case r.Op == jobwire.CancelAll || r.Op == jobwire.RetryAll:
 		return q.changeAll(r)
-	case !slices.Contains([]jobwire.Op{jobwire.Get, jobwire.Read, jobwire.Cancel, jobwire.Retry}, r.Op):
+	case r.Op == jobwire.DeleteAll:
+		return q.deleteAll(r)
+	case !slices.Contains([]jobwire.Op{jobwire.Get, jobwire.Read, jobwire.Cancel, jobwire.Retry, jobwire.Delete}, r.Op):
 		return nil, errdefs.New(errdefs.Unimplemented, "the jobs of snakepittest have no operation %q", r.Op)
 	}
 	j, err := q.find(r.ID)
@@ -72,6 +74,8 @@ func (q *Queue) Answer(r jobwire.Request, isDeclared bool) (any, error) {
 		return j.record(), nil
 	case r.Op == jobwire.Retry:
 		err = j.retry()
+	case r.Op == jobwire.Delete:
+		err = q.deleteOne(j)
 	case r.Op == jobwire.Cancel && r.WithNeeds:
 		j.cancelWithNeeds()
 	case r.Op == jobwire.Cancel:
