@@ -40,6 +40,8 @@ func (n *Node) compactLog() {
 // compactOnce tells Raft how many entries to leave in the log, and takes a snapshot if a snapshot is
 // due.
 func (n *Node) compactOnce() error {
+	n.disk.compaction.Lock()
+	defer n.disk.compaction.Unlock()
 	first, err := n.disk.watchdog.FirstIndex()
 	if err != nil {
 		return err

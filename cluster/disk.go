@@ -46,6 +46,8 @@ type disk struct {
 	isMended  bool               // a file was found damaged or missing now
 	loss      logLoss            // what the registry has lost since the last start that became ready
 
+	compaction sync.Mutex // held while the log is compacted or scrubbed
+
 	mu       sync.Mutex // guards all below, once Raft runs
 	identity identity
 }

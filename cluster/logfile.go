@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	logFile  = "raft.db"
-	lockWait = time.Second // for another process that is about to end
+	logFile     = "raft.db"
+	nextLogFile = logFile + ".next" // while it's rebuilt
+	lockWait    = time.Second       // for another process that is about to end
 )
 
 // The keys under which Raft keeps its term and its vote.
@@ -115,7 +116,7 @@ func (d *disk) storeTail(s *logSurvey, term uint64) error {
 // rebuildBolt replaces bolt's file by one that has the entries which follow the newest snapshot without a gap.
 func (d *disk) rebuildBolt(s *logSurvey, term uint64) error {
 	path, entries := d.path(logFile), s.unbroken()
-	next := path + ".next"
+	next := d.path(nextLogFile)
 	if err := writeBolt(next, entries, term); err != nil {
 		return err
 	}

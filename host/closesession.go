@@ -31,6 +31,17 @@ func (h *Host) withCompanions(ctx context.Context, id driver.SessionID, end func
 	if err != nil && !errors.Is(err, errdefs.ErrNotFound) {
 		return err
 	}
+	for _, name := range h.companionPools() {
+		companion := driver.SessionID(toolhints.CompanionOf(string(id), name))
+		if record, missing := h.cfg.Registry.Session(ctx, companion); missing == nil && record.Pool == name {
+			err = cmp.Or(err, end(ctx, companion))
+		}
+	}
+	return err
+}
+
+// companionPools lists the pools of all nodes, unless there is only one.
+func (h *Host) companionPools() []string {
 	pools := h.pools.Names()
 	for _, t := range h.catalog.All() {
 		if t.Pool != "" && !slices.Contains(pools, t.Pool) {
@@ -38,15 +49,9 @@ func (h *Host) withCompanions(ctx context.Context, id driver.SessionID, end func
 		}
 	}
 	if len(pools) < 2 {
-		return err
+		return nil
 	}
-	for _, name := range pools {
-		companion := driver.SessionID(toolhints.CompanionOf(string(id), name))
-		if record, missing := h.cfg.Registry.Session(ctx, companion); missing == nil && record.Pool == name {
-			err = cmp.Or(err, end(ctx, companion))
-		}
-	}
-	return err
+	return pools
 }
 
 func (h *Host) closeSession(ctx context.Context, id driver.SessionID) error {

@@ -106,7 +106,7 @@ func (h *Host) newAPI() *rpc.Server {
 		MaxClients: h.applied.maxClients(), Credentials: link.Credentials(),
 		MayOperate: func(ctx context.Context) bool { return link.Caller(ctx).MayOperate() },
 		Events:     h.telemetry.History(), Health: h.Health, Audit: h.audit.record, Access: h.tokens.server(h.PageURL),
-		Deploys: deploy.Server{Reconciler: h.deploys, Who: clientName},
+		Deploys: deploy.Server{Reconciler: h.deploys, Who: clientName}, Erase: h.EraseSessions,
 	}
 	if h.cfg.Successor != nil {
 		cfg.Upgrade = h.Upgrade

@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/datadir"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/deploy"
+	"github.com/snakepit-go/snakepit/host/assembly/internal/erasure"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/node"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/storedjobs"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/telemetry"
@@ -76,6 +77,7 @@ type Host struct {
 	watchers   *watchers
 	health     *healthChecks
 	journal    *keptresults.Journal // nil: results stay in memory
+	eraser     *erasure.Eraser
 	leftJobs   *leftJobs
 	lastCalls  *lastCalls
 	caller     *inprocess.Caller

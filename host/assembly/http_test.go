@@ -35,7 +35,7 @@ var leastRoles = map[access.Role][]string{
 		"GET /v1/tools/{tool}", "GET /v1/pools/{pool}/tools/{tool}", "GET /v1/jobs/{id}", "DELETE /v1/jobs/{id}",
 		"/v1/tools/{tool}", "/v1/pools/{pool}/tools/{tool}", "POST /v1/jobs", "GET /v1/jobs",
 		"DELETE /v1/jobs", "POST /v1/jobs/retry", "GET /v1/jobs/{id}/record", "POST /v1/jobs/{id}/retry", "DELETE /v1/jobs/{id}/with-needs",
-		"POST /v1/jobs/delete", "DELETE /v1/jobs/{id}/record",
+		"POST /v1/jobs/delete", "DELETE /v1/jobs/{id}/record", "Host/EraseSessions", "POST /v1/erasures",
 		"Host/Call", "Host/Stream", "Host/CloseSession", "Host/CopySession", "POST /v1/sessions/{session}/copy",
 	},
 	"operate": {

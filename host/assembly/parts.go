@@ -61,6 +61,7 @@ func (h *Host) openParts(ctx context.Context) (err error) {
 	}
 	h.bindEngine()
 	h.openResults()
+	h.eraser = h.newEraser()
 	if h.inherited != nil {
 		h.engine.Handover().TakeDeparted(h.inherited.TakeSessions())
 	}

@@ -78,6 +78,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 	parts.Go(func() { h.leftJobs.run(engineCtx) })
 	h.jobs.Start()
 	parts.Go(func() { h.jobs.KeepSchedules(engineCtx) })
+	parts.Go(func() { h.followErasures(engineCtx) })
 	var deploying sync.WaitGroup
 	if h.deploys != nil {
 		deploying.Go(func() { followDeploys(engineCtx, h.deploys, h.stop, h.engine.Seated(), h.registry.Ready()) })

@@ -19,7 +19,7 @@ func (h *Host) Warnings() []string { return h.warnings(true) }
 func (h *Host) warnings(isWhole bool) []string {
 	all := slices.Concat(diskWarnings(h.dirs.Data(), h.registry), h.tokens.warnings(h.web != nil && h.health.checkLease() != nil),
 		h.engine.SessionWarnings(context.Background()), h.unsavedWarnings(),
-		h.memory.warnings(h.engine, h.stranded.warning()), h.jobs.Warnings())
+		h.memory.warnings(h.engine, h.stranded.warning()), h.jobs.Warnings(), h.eraser.Warnings())
 	if notice := h.stopNotice(); notice != "" {
 		all = append(all, notice)
 	}

@@ -65,3 +65,10 @@ func (h *Host) CopySession(ctx context.Context, from, to string) error {
 func (h *Host) MoveSession(ctx context.Context, id, node string) (from string, err error) {
 	return h.assembled.MoveSession(ctx, driver.SessionID(id), node)
 }
+
+// EraseSessions closes sessions, and deletes their jobs, results and records. It blocks until no live node's data directory has
+// their bytes, for five minutes unless ctx has a deadline. It returns the names of the nodes that are down, and erase them when
+// they are back. A session may be closed already. Logs and earlier backups stay. After an error it's safe to repeat the call.
+func (h *Host) EraseSessions(ctx context.Context, ids ...string) (pendingNodes []string, _ error) {
+	return h.assembled.EraseSessions(ctx, ids...)
+}

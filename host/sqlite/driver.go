@@ -59,6 +59,7 @@ func (driver) Open(ctx context.Context, cfg jobstore.Config) (jobstore.Store, er
 	}
 	db := sqlstore.Database{Writer: writer, Reader: reader, IsFull: isFull, IsDamaged: isDamaged, WasLost: wasLost}
 	db.Shrink = func(ctx context.Context) error { return shrink(ctx, writer) }
+	db.Rewrite = func(ctx context.Context) error { return rewrite(ctx, writer) }
 	store, err := sqlstore.Open(ctx, db, cfg)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"context"
 	"database/sql"
+	"errors"
 )
 
 const (
@@ -40,5 +41,19 @@ func shrink(ctx context.Context, db *sql.DB) error {
 		return err
 	}
 	_, err = db.ExecContext(ctx, "PRAGMA wal_checkpoint(PASSIVE)")
+	return err
+}
+
+// rewrite is sqlstore.Database.Rewrite. secure_delete wouldn't do: it leaves what was deleted without it, and old copies of moved rows.
+func rewrite(ctx context.Context, db *sql.DB) error {
+	if _, err := db.ExecContext(ctx, "VACUUM"); err != nil {
+		return err
+	}
+	var isBusy bool
+	var frames, moved int
+	err := db.QueryRowContext(ctx, "PRAGMA wal_checkpoint(TRUNCATE)").Scan(&isBusy, &frames, &moved)
+	if err == nil && isBusy {
+		return errors.New("a long read, such as a backup, keeps its write-ahead log")
+	}
 	return err
 }

@@ -174,3 +174,6 @@ func ValidateSessionID(id SessionID) error {
 	}
 	return nil
 }
+
+// MaxErasedSessions is how many sessions one request may erase.
+const MaxErasedSessions = 1000

@@ -21,8 +21,8 @@
 // refuses a command of newer rules than the level before it's proposed. The leader raises the level
 // when the last node has come to know more.
 //
-// A new command needs: its message in registry.proto, with field numbers from 210 on for
-// version 8; replicated.LatestRules + 1; [RulesFor], [Subject], [Grows] and state.run; a constructor in a
+// A new command needs: its message in registry.proto, with field numbers from 240 on for
+// version 9; replicated.LatestRules + 1; [RulesFor], [Subject], [Grows] and state.run; a constructor in a
 // private package, as internal/tables has them; what a snapshot must hold of it, in snapshot.go; a
 // script under testdata, the model, and a seed of FuzzEntry; a line in package cluster's test of an
 // upgrade; and a snapshot of the new level, under testdata. A new field of a row needs its

@@ -34,6 +34,8 @@ func EncodeEntry(origin string, answered uint64, commands []*snakepitv1.Registry
 func RulesFor(c *snakepitv1.RegistryCommand) uint32 {
 	s := c.GetOpenSession().GetSession()
 	switch highest := highest(c.ProtoReflect()); {
+	case highest >= 210:
+		return 8
 	case highest >= 180:
 		return 7
 	case highest >= 150:

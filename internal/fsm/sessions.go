@@ -42,6 +42,9 @@ func (s *state) bindSession(c *snakepitv1.BindSession, epoch uint64) Outcome {
 
 func (s *state) forgetSession(c *snakepitv1.ForgetSession) Outcome {
 	id := driver.SessionID(c.GetId())
+	if c.GetErase() {
+		return s.eraseSession(id)
+	}
 	known := s.sessions[id]
 	if known == nil {
 		return Outcome{}

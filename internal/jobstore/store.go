@@ -82,6 +82,11 @@ type Store interface {
 	Now() time.Time
 	// Census doesn't block.
 	Census() Census
+	// EraseSession cancels a session's jobs, waits until they have ended, and deletes them all. It fails with conflict if another
+	// job still needs one of them.
+	EraseSession(ctx context.Context, session string) error
+	// Scrub blocks until this node's files have no byte of the jobs that were deleted before. Writes to SQLite wait meanwhile.
+	Scrub(ctx context.Context) error
 	// Snapshot copies a store that is a file to a new file. It fails with [ErrDamaged] for a damaged store.
 	Snapshot(ctx context.Context, path string) error
 }

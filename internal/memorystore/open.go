@@ -102,6 +102,7 @@ func (s *Store) load(ctx context.Context) (failure error) {
 		}
 	}
 	s.backlog.unread = unread
+	s.hasUnread.Store(len(unread) > 0)
 	if len(unread) == 0 {
 		s.index.release(s.backlog.chunks)
 		s.backlog.chunks = nil

@@ -50,6 +50,7 @@ type Store struct {
 	collecting    slots         // capacity 1: held during a collection
 	changed       chan struct{} // capacity 1: there may be something new to collect
 	hasSmall      chan struct{} // capacity 1: the journal may have records
+	hasUnread     atomic.Bool   // the backlog has manifests that can't be read
 	unreplicated  atomic.Int64
 	damagedChunks atomic.Uint64
 	lastCensus    atomic.Pointer[census]

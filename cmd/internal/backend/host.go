@@ -43,6 +43,8 @@ type Host interface {
 	CopySession(ctx context.Context, from, to string) error
 	// CloseSession ends a session once its calls have ended.
 	CloseSession(ctx context.Context, id string) error
+	// EraseSessions closes and erases sessions, and names the nodes that are down and do so later.
+	EraseSessions(ctx context.Context, ids ...string) (pendingNodes []string, _ error)
 	// TerminateSession ends a session and cancels its calls.
 	TerminateSession(ctx context.Context, id string) error
 	// Close lets go of the host, and ends it where it runs in this process.

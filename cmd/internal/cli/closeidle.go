@@ -54,7 +54,7 @@ func (p *program) closeIdleSessions(ctx context.Context, e backend.Host, which i
 	for i := 0; i < len(open) && working.Err() == nil; i++ {
 		group.Go(func() error {
 			state, err := which.close(ctx, e, open[i].ID)
-			outcomes[i] = closedSession{open[i].ID, state}
+			outcomes[i] = closedSession{Session: open[i].ID, State: state}
 			if errors.Is(err, errUseUnknown) || errdefs.ReasonOf(err) == errdefs.Unimplemented {
 				unknown.Add(1)
 			} else if !isEnded(err) {

@@ -16,12 +16,12 @@ import (
 )
 
 func (p *program) sessionsCloseCommand() *cobra.Command {
-	var force bool
+	var force, erase bool
 	var timeout, idle time.Duration
 	var pool string
 	var isDryRun bool
 	cmd := p.command(&cobra.Command{
-		Use:   "close (SESSION... [--force] | --idle D [--pool P] [--dry-run]) [--timeout D]",
+		Use:   "close (SESSION... [--force] [--erase] | --idle D [--pool P] [--dry-run]) [--timeout D]",
 		Short: "End sessions",
 		Long: `End sessions, on whichever node they are, and delete their data. A session's earlier calls finish
 first. If they take longer than the pool's queue_timeout, the session stays open, and the command fails.
@@ -29,18 +29,23 @@ first. If they take longer than the pool's queue_timeout, the session stays open
 With --force, the session's waiting and running calls are cancelled. If a tool doesn't stop within
 cancel_grace, its worker is replaced.
 
+With --erase, the command also deletes the sessions' jobs, results and records, and returns when no live
+node's data directory has their bytes. A node that is down erases them when it's back. The sessions may
+be closed already. Logs and earlier backups stay. --timeout then bounds the whole command.
+
 With --idle, the command ends each session that has had no call for that time, and cancels its
 stored jobs. A session's idle time begins anew when it moves to another node, and when its host starts,
 unless that is a single host after an orderly stop.`,
 		Example: `  snakepit sessions close user-1 user-2
   snakepit sessions close user-1 --force
+  snakepit sessions close user-1 --erase
   snakepit sessions close --idle 30d --dry-run`,
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: p.completeSessions,
 	}, func(ctx context.Context, ids []string) error {
 		switch {
-		case idle > 0 && (len(ids) > 0 || force):
-			return output.Usagef("--idle chooses the sessions itself: leave their names and --force out")
+		case idle > 0 && (len(ids) > 0 || force || erase):
+			return output.Usagef("--idle chooses the sessions itself: leave their names, --force and --erase out")
 		case idle > 0:
 			which := idleSessions{idle: idle, pool: pool, isDryRun: isDryRun, timeout: timeout}
 			return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.closeIdleSessions(ctx, e, which) })
@@ -48,10 +53,13 @@ unless that is a single host after an orderly stop.`,
 			return output.Usagef("SESSION is missing; or give --idle a time above zero")
 		case pool != "" || isDryRun:
 			return output.Usagef("--pool and --dry-run go with --idle")
+		case erase:
+			return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.eraseSessions(ctx, e, ids, force, timeout) })
 		}
 		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.closeSessions(ctx, e, ids, force, timeout) })
 	})
 	cmd.Flags().BoolVar(&force, "force", false, "cancel the sessions' calls instead of waiting for them")
+	cmd.Flags().BoolVar(&erase, "erase", false, "also delete their jobs, results and records, and wipe the data directories")
 	cmd.Flags().Var(&withUnit{seconds{&idle}}, "idle", "end the sessions that have had no call for the time `D`")
 	cmd.Flags().StringVar(&pool, "pool", "", "with --idle, only the sessions of pool `P`")
 	cmd.Flags().BoolVar(&isDryRun, "dry-run", false, "with --idle, list the sessions, and end none")
@@ -63,7 +71,9 @@ unless that is a single host after an orderly stop.`,
 // closedSession is what `sessions close` has done to one session.
 type closedSession struct {
 	Session string `json:"session" doc:"the session's id"`
-	State   string `json:"state" doc:"closed; with --dry-run, idle"`
+	State   string `json:"state" doc:"closed; with --erase, erased; with --dry-run, idle"`
+
+	PendingNodes []string `json:"pending_nodes,omitempty" doc:"with --erase: the nodes that are down, and erase it when they are back"`
 }
 
 // closeSessions ends sessions one after the other. Nothing is closed when one of the names
@@ -92,7 +102,7 @@ func (p *program) closeSessions(ctx context.Context, e backend.Host, ids []strin
 			err = asCancelled(ctx, notClosed(err))
 			break
 		}
-		closed = append(closed, closedSession{id, "closed"})
+		closed = append(closed, closedSession{Session: id, State: "closed"})
 	}
 	printErr := p.printClosed(closed)
 	if err == nil {

@@ -106,6 +106,13 @@ func (h *fakeHost) TerminateSession(_ context.Context, id string) error {
 	return nil
 }
 
+func (h *fakeHost) EraseSessions(_ context.Context, ids ...string) ([]string, error) {
+	for _, id := range ids {
+		h.asked = append(h.asked, "erase "+id)
+	}
+	return nil, nil
+}
+
 func (h *fakeHost) Close() error { h.closed++; return nil }
 
 func (h *fakeHost) Membership() (id, address string) { return "", "" }

@@ -24,6 +24,8 @@ type Database struct {
 	Cure func(error) string
 	// Shrink gives some of the room of deleted rows back to the disk; nil: the database sees to that.
 	Shrink func(context.Context) error
+	// Rewrite leaves no byte of a deleted row in the database's files; nil: those files aren't the host's.
+	Rewrite func(context.Context) error
 	// SendAll runs statements in one round trip, up to the first error. It's set for PostgreSQL.
 	SendAll func(context.Context, *sql.Conn, []Statement) error
 

@@ -29,6 +29,7 @@ const (
 	Host_ListSessions_FullMethodName       = "/snakepit.v1.Host/ListSessions"
 	Host_GetSession_FullMethodName         = "/snakepit.v1.Host/GetSession"
 	Host_CloseSession_FullMethodName       = "/snakepit.v1.Host/CloseSession"
+	Host_EraseSessions_FullMethodName      = "/snakepit.v1.Host/EraseSessions"
 	Host_CloseIdleSession_FullMethodName   = "/snakepit.v1.Host/CloseIdleSession"
 	Host_AcceptSessionLoss_FullMethodName  = "/snakepit.v1.Host/AcceptSessionLoss"
 	Host_CopySession_FullMethodName        = "/snakepit.v1.Host/CopySession"
@@ -72,6 +73,9 @@ type HostClient interface {
 	GetSession(ctx context.Context, in *GetSessionRequest, opts ...grpc.CallOption) (*GetSessionResponse, error)
 	// CloseSession ends a session and lets its worker forget it.
 	CloseSession(ctx context.Context, in *CloseSessionRequest, opts ...grpc.CallOption) (*CloseSessionResponse, error)
+	// EraseSessions closes sessions, deletes their jobs, results and records, and answers when no live node's data directory
+	// has their bytes. Errors: conflict and deadline, which name the nodes that may still have some; version_mismatch.
+	EraseSessions(ctx context.Context, in *EraseSessionsRequest, opts ...grpc.CallOption) (*EraseSessionsResponse, error)
 	// CloseIdleSession ends a session unless it has had a call within a time. The node that owns it decides, and lets no call
 	// in between. Errors: unimplemented, also if the owner is of an earlier version.
 	CloseIdleSession(ctx context.Context, in *CloseIdleSessionRequest, opts ...grpc.CallOption) (*CloseIdleSessionResponse, error)
@@ -220,6 +224,16 @@ func (c *hostClient) CloseSession(ctx context.Context, in *CloseSessionRequest, 
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CloseSessionResponse)
 	err := c.cc.Invoke(ctx, Host_CloseSession_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *hostClient) EraseSessions(ctx context.Context, in *EraseSessionsRequest, opts ...grpc.CallOption) (*EraseSessionsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(EraseSessionsResponse)
+	err := c.cc.Invoke(ctx, Host_EraseSessions_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -375,6 +389,9 @@ type HostServer interface {
 	GetSession(context.Context, *GetSessionRequest) (*GetSessionResponse, error)
 	// CloseSession ends a session and lets its worker forget it.
 	CloseSession(context.Context, *CloseSessionRequest) (*CloseSessionResponse, error)
+	// EraseSessions closes sessions, deletes their jobs, results and records, and answers when no live node's data directory
+	// has their bytes. Errors: conflict and deadline, which name the nodes that may still have some; version_mismatch.
+	EraseSessions(context.Context, *EraseSessionsRequest) (*EraseSessionsResponse, error)
 	// CloseIdleSession ends a session unless it has had a call within a time. The node that owns it decides, and lets no call
 	// in between. Errors: unimplemented, also if the owner is of an earlier version.
 	CloseIdleSession(context.Context, *CloseIdleSessionRequest) (*CloseIdleSessionResponse, error)
@@ -452,6 +469,9 @@ func (UnimplementedHostServer) GetSession(context.Context, *GetSessionRequest) (
 }
 func (UnimplementedHostServer) CloseSession(context.Context, *CloseSessionRequest) (*CloseSessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CloseSession not implemented")
+}
+func (UnimplementedHostServer) EraseSessions(context.Context, *EraseSessionsRequest) (*EraseSessionsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method EraseSessions not implemented")
 }
 func (UnimplementedHostServer) CloseIdleSession(context.Context, *CloseIdleSessionRequest) (*CloseIdleSessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CloseIdleSession not implemented")
@@ -661,6 +681,24 @@ func _Host_CloseSession_Handler(srv interface{}, ctx context.Context, dec func(i
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(HostServer).CloseSession(ctx, req.(*CloseSessionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Host_EraseSessions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(EraseSessionsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HostServer).EraseSessions(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Host_EraseSessions_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HostServer).EraseSessions(ctx, req.(*EraseSessionsRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -894,6 +932,10 @@ var Host_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CloseSession",
 			Handler:    _Host_CloseSession_Handler,
+		},
+		{
+			MethodName: "EraseSessions",
+			Handler:    _Host_EraseSessions_Handler,
 		},
 		{
 			MethodName: "CloseIdleSession",

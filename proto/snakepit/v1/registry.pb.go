@@ -857,7 +857,9 @@ type ForgetSession struct {
 	// Its time had run out: later readers are told so.
 	Expired bool `protobuf:"varint,2,opt,name=expired,proto3" json:"expired,omitempty"`
 	// The epoch that the session must have; zero: any.
-	FromEpoch     uint64 `protobuf:"varint,30,opt,name=from_epoch,json=fromEpoch,proto3" json:"from_epoch,omitempty"`
+	FromEpoch uint64 `protobuf:"varint,30,opt,name=from_epoch,json=fromEpoch,proto3" json:"from_epoch,omitempty"`
+	// End no session, and drop what is remembered of the ended ones with this id.
+	Erase         bool `protobuf:"varint,210,opt,name=erase,proto3" json:"erase,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -911,6 +913,13 @@ func (x *ForgetSession) GetFromEpoch() uint64 {
 		return x.FromEpoch
 	}
 	return 0
+}
+
+func (x *ForgetSession) GetErase() bool {
+	if x != nil {
+		return x.Erase
+	}
+	return false
 }
 
 // ClaimProcess records a worker's process, in place of the worker's former record.
@@ -4978,12 +4987,13 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04home\x18\x02 \x01(\tR\x04home\x12\x1d\n" +
 	"\n" +
-	"from_epoch\x18\x03 \x01(\x04R\tfromEpoch\"X\n" +
+	"from_epoch\x18\x03 \x01(\x04R\tfromEpoch\"o\n" +
 	"\rForgetSession\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aexpired\x18\x02 \x01(\bR\aexpired\x12\x1d\n" +
 	"\n" +
-	"from_epoch\x18\x1e \x01(\x04R\tfromEpoch\"D\n" +
+	"from_epoch\x18\x1e \x01(\x04R\tfromEpoch\x12\x15\n" +
+	"\x05erase\x18\xd2\x01 \x01(\bR\x05erase\"D\n" +
 	"\fClaimProcess\x124\n" +
 	"\aprocess\x18\x01 \x01(\v2\x1a.snakepit.v1.WorkerProcessR\aprocess\"(\n" +
 	"\x0eReleaseProcess\x12\x16\n" +

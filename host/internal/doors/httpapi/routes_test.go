@@ -21,7 +21,7 @@ func TestEachRouteNeedsTheRoleOfTheManual(t *testing.T) {
 		"/v1/tools/{tool}": callers, "/v1/pools/{pool}/tools/{tool}": callers, "POST /v1/sessions/{session}/copy": callers,
 		"POST /v1/jobs": callers, "GET /v1/jobs": callers, "POST /v1/jobs/{id}/retry": callers,
 		"DELETE /v1/jobs": callers, "POST /v1/jobs/retry": callers, "GET /v1/jobs/{id}/record": callers, "DELETE /v1/jobs/{id}/with-needs": callers,
-		"POST /v1/jobs/delete": callers, "DELETE /v1/jobs/{id}/record": callers,
+		"POST /v1/jobs/delete": callers, "DELETE /v1/jobs/{id}/record": callers, "POST /v1/erasures": callers,
 		"GET /v1/workers": readers, "GET /v1/sessions": readers, "GET /v1/cluster": readers,
 		"GET /v1/crashes": operators, "GET /v1/workers/{worker}/stacks": operators,
 		"POST /v1/workers/{worker}/drain": operators, "POST /v1/workers/{worker}/kill": operators,
@@ -108,7 +108,7 @@ func TestNarrowedTokenListsAndCallsOnlyItsTools(t *testing.T) {
 	if want := []listed{{"record", "b", "/v1/tools/record"}, {"total", "b", "/v1/tools/total"}}; !slices.Equal(got, want) {
 		t.Errorf("it lists %v", got)
 	}
-	if paths := decode[struct{ Paths map[string]any }](t, d.send("shop", "GET /openapi.json", "").body).Paths; len(paths) != 10 {
+	if paths := decode[struct{ Paths map[string]any }](t, d.send("shop", "GET /openapi.json", "").body).Paths; len(paths) != 11 {
 		t.Errorf("its document has %v", paths)
 	}
 	d.call("record", "").want(t, `"b"`+"\n")

@@ -1,5 +1,7 @@
 package httptool
 
+import "github.com/snakepit-go/snakepit/internal/driver"
+
 func header(name, description string, schema object) object {
 	return object{"name": name, "in": "header", "description": description, "schema": schema}
 }
@@ -56,6 +58,7 @@ func ownPaths() object {
 		"/v1/jobs/{id}/with-needs":    object{"delete": cancelJob("cancel_job_with_needs", "Cancels a job and the jobs that it needs.", id)},
 		"/v1/jobs/{id}/record":        object{"get": getRecord(id), "delete": deleteJob(id)},
 		"/v1/sessions/{session}/copy": object{"post": copySession()},
+		"/v1/erasures":                object{"post": eraseSessions()},
 	}
 }
 
@@ -68,6 +71,22 @@ func copySession() object {
 		"requestBody": object{"required": true, "content": object{typeJSON: object{"schema": body}}},
 		"responses": object{
 			"200":     object{"description": "The copy is open.", "content": object{typeJSON: object{"schema": object{}}}},
+			"default": problemResponse(),
+		},
+	}
+}
+
+func eraseSessions() object {
+	ids := object{"type": "array", "items": object{"type": "string", "minLength": 1}, "minItems": 1, "maxItems": driver.MaxErasedSessions}
+	body := object{"type": "object", "title": "SnakepitErasure", "properties": object{"sessions": ids}, "required": []string{"sessions"}, "additionalProperties": false}
+	pending := object{"type": "array", "items": object{"type": "string"}, "description": "The nodes that are down, and erase the sessions when they are back."}
+	answer := object{"type": "object", "title": "SnakepitErased", "properties": object{"pending_nodes": pending}}
+	return object{
+		"operationId": "snakepit.erase_sessions", "tags": []string{"sessions"}, "summary": "Closes sessions, and erases their data, jobs and results.",
+		"parameters":  []object{timeoutHeader()},
+		"requestBody": object{"required": true, "content": object{typeJSON: object{"schema": body}}},
+		"responses": object{
+			"200":     object{"description": "No live node has their bytes.", "content": object{typeJSON: object{"schema": answer}}},
 			"default": problemResponse(),
 		},
 	}

@@ -62,6 +62,8 @@ func targetOf(req any) (t Target) {
 		t.Knobs = slices.Clone(r.GetKnobs())
 	case *snakepitv1.CloseSessionRequest:
 		t.Force = r.GetTerminate()
+	case *snakepitv1.EraseSessionsRequest:
+		t.Session = strings.Join(r.GetSessions(), ",")
 	case *snakepitv1.CopySessionRequest:
 		t.To = r.GetTo()
 	case *snakepitv1.CreateAccessTokenRequest:

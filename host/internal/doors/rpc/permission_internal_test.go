@@ -41,7 +41,7 @@ func TestCallersMayCallAndLookAndNothingElse(t *testing.T) {
 		}
 	}
 	slices.Sort(allowed)
-	want := strings.Fields("Cluster/Status Host/Call Host/CloseSession Host/CopySession Host/ListSessions Host/ListTools Host/ListWorkers Host/Ping Host/Status Host/Stream")
+	want := strings.Fields("Cluster/Status Host/Call Host/CloseSession Host/CopySession Host/EraseSessions Host/ListSessions Host/ListTools Host/ListWorkers Host/Ping Host/Status Host/Stream")
 	if !slices.Equal(allowed, want) {
 		t.Errorf("a caller may use %q, want %q", allowed, want)
 	}

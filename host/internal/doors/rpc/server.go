@@ -55,6 +55,8 @@ type Config struct {
 	ReloadConfig func(ctx context.Context) (config.Reload, error)
 	// Reload replaces the workers of a pool, or of all pools; nil: the engine's Reload alone does.
 	Reload func(ctx context.Context, pool string, opts host.ReloadOptions) error
+	// Erase erases sessions on all nodes, and names those that are down; nil: that isn't served.
+	Erase func(ctx context.Context, ids ...string) (away []string, err error)
 	// Overrides are the knobs that are set for all hosts; nil: there can't be any.
 	Overrides PoolOverrides
 	// Owner tells where clients reach the node that owns a session; empty: this node,

@@ -38,8 +38,6 @@ func digest(r driver.Request) uint64 {
 // Digest tells stored jobs apart as digest does calls.
 func Digest(r driver.Request) uint64 { return digest(r) }
 
-func sessionDigest(id driver.SessionID) uint64 { return xxhash.Sum64String(string(id)) }
-
 // valueHasher reads msgpack.
 type valueHasher struct {
 	payload []byte

@@ -89,7 +89,7 @@ func (l *lookup) isSearch() bool { return l.FromPeer && l.Request.Session == "" 
 
 func describe(c results.Call) *keptresults.Result {
 	return &keptresults.Result{
-		Tool: c.Tool, Session: sessionDigest(c.Session), Digest: c.Digest, Stream: c.Stream, Run: c.Run, Whole: c.IsWhole, Declared: c.IsDeclared,
+		Tool: c.Tool, Session: keptresults.SessionDigest(string(c.Session)), Digest: c.Digest, Stream: c.Stream, Run: c.Run, Whole: c.IsWhole, Declared: c.IsDeclared,
 	}
 }
 
@@ -101,7 +101,7 @@ func (l *lookup) compare(first *keptresults.Result) error {
 	}
 	tool := calls.MeantTool(&r)
 	isOtherTool := tool != "" && tool != first.GetTool()
-	isOtherSession := l.op.MayRun() && first.GetSession() != sessionDigest(r.Session)
+	isOtherSession := l.op.MayRun() && first.GetSession() != keptresults.SessionDigest(string(r.Session))
 	if isOtherTool || isOtherSession || l.differsFrom(sum) {
 		return errOtherCall()
 	}

@@ -39,7 +39,7 @@ func (r *replay) take() (m driver.Message, err error) {
 	case r.cause.Load() != nil:
 		err = *r.cause.Load()
 	case r.kept.GetDropped():
-		err = unknown("the call has run, and its result didn't fit into result_memory, or has made room there after its delivery")
+		err = unknown("the call has run, and its result didn't fit into result_memory, or has made room there after its delivery, or was erased")
 	case r.next < first:
 		err = unknown("the call has run, and its first %d chunks aren't kept any more", first)
 	case r.next-first < uint64(len(chunks)):

@@ -36,6 +36,8 @@ type Journal struct {
 	log      hclog.Logger
 	hasGrown chan struct{} // tells Run to compact
 
+	rewriting sync.Mutex // held during a rewrite
+
 	mu     sync.Mutex // guards all below, and is held while the file is written
 	file   *os.File   // nil: the next result begins a file
 	wrote  time.Time  // when that file was written last
@@ -158,27 +160,36 @@ func (j *Journal) isFull() bool {
 	return j.room < 0
 }
 
-// compact replaces the files by one with the store's results. Results that come meanwhile go to a new file.
 func (j *Journal) compact() {
+	if err := j.rewrite(); err != nil {
+		j.log.Warn("results that have given way stay on the disk until they expire", "error", err)
+	}
+}
+
+// rewrite replaces the files by one with the store's results. Results that come meanwhile go to a new file.
+func (j *Journal) rewrite() error {
+	j.rewriting.Lock()
+	defer j.rewriting.Unlock()
 	j.mu.Lock()
 	const isLast = false
 	j.closeLocked(isLast)
 	replaced := filesIn(j.dir)
 	j.room = j.store.bytes + slack
 	j.mu.Unlock()
+	if len(replaced) == 0 {
+		return nil
+	}
 
 	size, err := j.writeAll()
 	for _, path := range replaced {
 		if err == nil {
-			err = os.Remove(path)
+			err = os.RemoveAll(path) // It may have expired meanwhile.
 		}
-	}
-	if err != nil {
-		j.log.Warn("results that have given way stay on the disk until they expire", "error", err)
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.room += size // A million small results are then written again only after another million.
+	return err
 }
 
 func (j *Journal) writeAll() (size int64, err error) {

@@ -40,6 +40,9 @@ type Store struct {
 
 	hasGivenWay atomic.Bool // any result, since New
 
+	erasing sync.RWMutex             // guards erased, and is shared while a result is added
+	erased  map[uint64]time.Duration // by SessionDigest: the latest expiry of a result that is erased
+
 	mu       sync.Mutex // guards all below
 	rows     map[replicated.ClaimKey]row
 	expiring map[time.Duration]*bucket // by the second in which they are removed
@@ -66,6 +69,7 @@ type bucket struct {
 // New makes a store for so many bytes of chunks, results and errors, and as many bytes of copies.
 func New(bytes int64) *Store {
 	s := &Store{began: time.Now(), bytes: bytes, rows: map[replicated.ClaimKey]row{}, expiring: map[time.Duration]*bucket{}, backlogs: map[*backlog]bool{}}
+	s.erased = map[uint64]time.Duration{}
 	s.room.Store(bytes)
 	s.copyRoom.Store(bytes)
 	return s
@@ -80,6 +84,14 @@ func (s *Store) Add(key replicated.ClaimKey, r *Result, keep time.Duration) (fit
 }
 
 func (s *Store) add(key replicated.ClaimKey, r *Result, keep time.Duration, makesRoom bool) (fits bool) {
+	s.erasing.RLock()
+	defer s.erasing.RUnlock()
+	if s.isErased(r, time.Since(s.began)+keep) {
+		if r.GetCopy() {
+			return false
+		}
+		r, makesRoom = droppedOf(r), false
+	}
 	charge, room := sizeOf(r), s.roomFor(r.GetCopy())
 	fits = room.Add(-charge) >= 0 && !r.GetDropped()
 	if !fits && makesRoom {

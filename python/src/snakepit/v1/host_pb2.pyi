@@ -609,6 +609,20 @@ class CloseSessionResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
+class EraseSessionsRequest(_message.Message):
+    __slots__ = ("sessions", "parent")
+    SESSIONS_FIELD_NUMBER: _ClassVar[int]
+    PARENT_FIELD_NUMBER: _ClassVar[int]
+    sessions: _containers.RepeatedScalarFieldContainer[str]
+    parent: str
+    def __init__(self, sessions: _Optional[_Iterable[str]] = ..., parent: _Optional[str] = ...) -> None: ...
+
+class EraseSessionsResponse(_message.Message):
+    __slots__ = ("pending_nodes",)
+    PENDING_NODES_FIELD_NUMBER: _ClassVar[int]
+    pending_nodes: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, pending_nodes: _Optional[_Iterable[str]] = ...) -> None: ...
+
 class CloseIdleSessionRequest(_message.Message):
     __slots__ = ("session", "idle_us")
     SESSION_FIELD_NUMBER: _ClassVar[int]

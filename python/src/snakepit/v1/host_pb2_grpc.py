@@ -91,6 +91,11 @@ class HostStub(object):
                 request_serializer=snakepit_dot_v1_dot_host__pb2.CloseSessionRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_host__pb2.CloseSessionResponse.FromString,
                 _registered_method=True)
+        self.EraseSessions = channel.unary_unary(
+                '/snakepit.v1.Host/EraseSessions',
+                request_serializer=snakepit_dot_v1_dot_host__pb2.EraseSessionsRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_host__pb2.EraseSessionsResponse.FromString,
+                _registered_method=True)
         self.CloseIdleSession = channel.unary_unary(
                 '/snakepit.v1.Host/CloseIdleSession',
                 request_serializer=snakepit_dot_v1_dot_host__pb2.CloseIdleSessionRequest.SerializeToString,
@@ -221,6 +226,14 @@ class HostServicer(object):
 
     def CloseSession(self, request, context):
         """CloseSession ends a session and lets its worker forget it.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def EraseSessions(self, request, context):
+        """EraseSessions closes sessions, deletes their jobs, results and records, and answers when no live node's data directory
+        has their bytes. Errors: conflict and deadline, which name the nodes that may still have some; version_mismatch.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -371,6 +384,11 @@ def add_HostServicer_to_server(servicer, server):
                     servicer.CloseSession,
                     request_deserializer=snakepit_dot_v1_dot_host__pb2.CloseSessionRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_host__pb2.CloseSessionResponse.SerializeToString,
+            ),
+            'EraseSessions': grpc.unary_unary_rpc_method_handler(
+                    servicer.EraseSessions,
+                    request_deserializer=snakepit_dot_v1_dot_host__pb2.EraseSessionsRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_host__pb2.EraseSessionsResponse.SerializeToString,
             ),
             'CloseIdleSession': grpc.unary_unary_rpc_method_handler(
                     servicer.CloseIdleSession,
@@ -700,6 +718,33 @@ class Host(object):
             '/snakepit.v1.Host/CloseSession',
             snakepit_dot_v1_dot_host__pb2.CloseSessionRequest.SerializeToString,
             snakepit_dot_v1_dot_host__pb2.CloseSessionResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def EraseSessions(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Host/EraseSessions',
+            snakepit_dot_v1_dot_host__pb2.EraseSessionsRequest.SerializeToString,
+            snakepit_dot_v1_dot_host__pb2.EraseSessionsResponse.FromString,
             options,
             channel_credentials,
             insecure,
