@@ -67,8 +67,8 @@ func TestScrubLeavesNoByteOfAnExpiredSessionAndAllOfTheOthers(t *testing.T) {
 	n, err = Open(ctx, crashed)
 	must(err)
 	state, err := n.State(ctx, "bob@shop")
-	if err != nil || !bytes.HasPrefix(state["k"].Value, []byte("bob@shop199")) || n.disk.isMended {
-		t.Errorf("after a crash: %.20q, %v, and %q was set aside", state["k"].Value, err, n.disk.aside)
+	if err != nil || !bytes.HasPrefix(state["k"].Bytes, []byte("bob@shop199")) || n.disk.isMended {
+		t.Errorf("after a crash: %.20q, %v, and %q was set aside", state["k"].Bytes, err, n.disk.aside)
 	}
 	must(n.Close())
 }

@@ -158,6 +158,7 @@ func TestErasureByHTTPReachesOnlyOwnSessionsAndNamesFilesThatWereSetAside(t *tes
 		t.Fatal(err)
 	}
 	d.wantFailure(t, "delete registry/raft.db.torn-1", "sessions", "close", "shop/ann", "--erase")
+	d.want(t, shop, erase, "", `500…need an operator…"reason":"conflict"…!torn`)
 	d.wantOutput(t, "status", "may still have data of erased sessions")
 	if err := os.Remove(aside); err != nil {
 		t.Fatal(err)

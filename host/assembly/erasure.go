@@ -112,8 +112,9 @@ func notErased(id string, err error) error {
 	if err == nil {
 		return nil
 	}
-	e := *errdefs.Of(err)
-	e.Message = fmt.Sprintf("the erasure has stopped at session %q, and must be repeated; some sessions may be closed: %s", names.Cut(id), e.Message)
-	e.MayHaveRun = true
-	return &e
+	cause := errdefs.Of(err)
+	const format = "the erasure has stopped at session %q, and must be repeated; some sessions may be closed: %v"
+	e := errdefs.New(cause.Reason, format, names.Cut(id), errdefs.MessageOf(err)).Because(err)
+	e.MayHaveRun, e.Hint, e.RetryAfter = true, cause.Hint, cause.RetryAfter
+	return e
 }

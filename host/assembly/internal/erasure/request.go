@@ -26,7 +26,7 @@ const (
 // progress is how far the members have come with some erasures.
 type progress struct {
 	working, away []string // the names of the live nodes and of the other nodes that haven't done them
-	failures      []string // of live nodes, each with its name
+	failed        []member // the live nodes that have tried
 }
 
 // Erase blocks until no live node's data directory has a byte of some sessions, which have ended. It returns the names of the nodes
@@ -62,7 +62,7 @@ func (e *Eraser) eraseAlone(ctx context.Context, sessions []string) (failure err
 		failure = errors.Join(failure, step.run(ctx, sessions))
 	}
 	if failure != nil {
-		return errdefs.Wrap(errdefs.Conflict, failure, "the sessions are closed, and this host may still have their data")
+		return errFailed([]member{{name: e.cfg.Node, report: report{Error: oneLine(failure)}}})
 	}
 	return nil
 }
@@ -75,8 +75,8 @@ func (e *Eraser) await(ctx context.Context, request string) (away []string, _ er
 		p := e.progressOf(own)
 		switch {
 		case len(p.working) > 0:
-		case len(p.failures) > 0:
-			return nil, errFailed(p.failures)
+		case len(p.failed) > 0:
+			return nil, errFailed(p.failed)
 		case len(p.away) > 0 || !slices.ContainsFunc(own, hasNames): // The names must stay for a node that is away.
 			return p.away, nil
 		}
@@ -94,7 +94,7 @@ func (e *Eraser) progressOf(erasures []replicated.Record) (p progress) {
 		case !m.isLive:
 			p.away = append(p.away, m.name)
 		case m.Tried >= latest:
-			p.failures = append(p.failures, "node "+m.name+" may still have their data in "+m.Error)
+			p.failed = append(p.failed, m)
 		default:
 			p.working = append(p.working, m.name)
 		}
@@ -111,8 +111,15 @@ func errNotRecorded(err error) error {
 	return e
 }
 
-func errFailed(failures []string) error {
-	e := errdefs.New(errdefs.Conflict, "the sessions are closed, but %s", strings.Join(failures, "; and "))
+// errFailed tells only operators the causes, which may quote paths and the database.
+func errFailed(nodes []member) error {
+	var names, causes []string
+	for _, m := range nodes {
+		names = append(names, m.name)
+		causes = append(causes, "node "+m.name+" may still have their data in "+m.Error)
+	}
+	e := errdefs.New(errdefs.Conflict, "the sessions are closed, but %s", strings.Join(causes, "; and "))
+	e.Public = "the sessions are closed, but these nodes may still have their data, and need an operator: " + list(names)
 	e.MayHaveRun, e.Hint = true, "each node keeps trying; mend the cause, and repeat the erasure to learn when it's complete"
 	return e
 }
