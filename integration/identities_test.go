@@ -239,6 +239,9 @@ func TestEachKindOfCallerHasItsRightsAndNoMore(t *testing.T) {
 		if err := callers["client"].CloseSession(t.Context(), session); errdefs.ReasonOf(err) != errdefs.PermissionDenied {
 			t.Errorf("a client closes %s: %v", session, err)
 		}
+		if _, err := callers["client"].EraseSessions(t.Context(), session); errdefs.ReasonOf(err) != errdefs.PermissionDenied {
+			t.Errorf("a client erases %s: %v", session, err)
+		}
 	}
 	for _, name := range []string{"gone", "acme"} {
 		if o := b.place.run(t, "token", "create", name, "--data-dir", b.data); o.code == 0 || !strings.Contains(o.stderr, "--inherit") {

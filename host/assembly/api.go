@@ -103,10 +103,9 @@ func (h *Host) newAPI() *rpc.Server {
 	cfg := rpc.Config{
 		Version: h.record.Version, DataDir: h.dirs.Data(), Warnings: h.warnings, Logger: h.logger.Named("rpc"),
 		StopTimeout: h.upgrader.stopTimeout, Settle: h.upgrader.settleHTTP, ReloadConfig: h.ReloadConfig, Reload: h.reloader.reloadWorkers, Overrides: h,
-		MaxClients: h.applied.maxClients(), Credentials: link.Credentials(),
-		Identify: h.tokens.roster.identify,
-		Events:   h.telemetry.History(), Health: h.Health, Audit: h.audit.record, Access: h.tokens.server(h.PageURL),
-		Deploys: deploy.Server{Reconciler: h.deploys, Who: clientName},
+		MaxClients: h.applied.maxClients(), Credentials: link.Credentials(), Identify: h.tokens.roster.identify,
+		Events: h.telemetry.History(), Health: h.Health, Audit: h.audit.record, Access: h.tokens.server(h.PageURL),
+		Deploys: deploy.Server{Reconciler: h.deploys, Who: clientName}, Erase: h.EraseSessions,
 	}
 	if h.cfg.Successor != nil {
 		cfg.Upgrade = h.Upgrade

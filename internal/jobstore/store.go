@@ -82,6 +82,11 @@ type Store interface {
 	Now() time.Time
 	// Census doesn't block.
 	Census() Census
+	// EraseSession cancels a session's jobs, waits until they have ended, and deletes them all. It fails with conflict if another
+	// job still needs one of them.
+	EraseSession(ctx context.Context, session string) error
+	// Scrub blocks until this node's files have no byte of the jobs that were deleted before. Writes to SQLite wait meanwhile.
+	Scrub(ctx context.Context) error
 	// Snapshot copies a store that is a file to a new file. It fails with [ErrDamaged] for a damaged store.
 	Snapshot(ctx context.Context, path string) error
 }
@@ -108,6 +113,11 @@ type Jobs interface {
 	Retry(ctx context.Context, id string) (jobwire.Job, error)
 	// RetryAll retries the jobs that fit a filter with a state, the oldest first, and counts them.
 	RetryAll(ctx context.Context, filter Filter) (int64, error)
+	// Delete removes an ended job with its arguments, result and attempts, and returns it as it was. It fails with conflict for an
+	// unfinished job, and for one whose outcome another job still needs.
+	Delete(ctx context.Context, id string) (jobwire.Job, error)
+	// DeleteAll deletes the ended jobs that fit a filter, and counts them. It fails with conflict if it has kept some that are needed.
+	DeleteAll(ctx context.Context, filter Filter) (int64, error)
 	List(ctx context.Context, filter Filter, after string, limit int) (jobwire.Page, error)
 	// Total counts the jobs that fit a filter. It gives a lower bound if each index for the filter has more than most entries.
 	Total(ctx context.Context, filter Filter, most int) (jobwire.Total, error)

@@ -54,7 +54,7 @@ func TestEachMethodIsOpenOnlyToItsKindsOfPrincipal(t *testing.T) {
 			t.Errorf("%+v may use %q", p, got)
 		}
 	}
-	want := strings.Fields("Cluster/Status Host/Call Host/CloseSession Host/CopySession Host/ListSessions Host/ListTools Host/ListWorkers Host/Ping Host/Serve Host/Status Host/Stream")
+	want := strings.Fields("Cluster/Status Host/Call Host/CloseSession Host/CopySession Host/EraseSessions Host/ListSessions Host/ListTools Host/ListWorkers Host/Ping Host/Serve Host/Status Host/Stream")
 	if got := allowed(certified(false, time.Hour)); !slices.Equal(got, want) {
 		t.Errorf("a client may use %q, want %q", got, want)
 	}
