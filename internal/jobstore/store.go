@@ -148,7 +148,7 @@ type Filter struct {
 	Tool           string
 	Prefix         string // of the id
 	Since, Until   int64  // the job has ended or is due in between
-	// Spares says which jobs CancelAll and RetryAll leave as they are; nil: none.
+	// Spares says which jobs CancelAll, RetryAll and DeleteAll leave as they are; nil: none.
 	Spares func(jobwire.Job) bool
 }
 
