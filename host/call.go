@@ -46,6 +46,8 @@ type Call struct {
 	retryStart func(ctx context.Context) error // starts another attempt; nil: there can be none
 	tries      tries                           // accessed by Open, and then by Recv
 	probe      atomic.Uint64                   // the breaker's round, if the call is its probe; zero: it isn't
+
+	checkpointTime atomic.Int64 // the time.Duration by which its session's checkpoint has delayed the answer
 }
 
 // ID names the call in logs and errors.
@@ -225,13 +227,24 @@ func (c *Call) count(err error) {
 		now := c.host.clock()
 		p.Calls().End(c.arrived, c.began, now, err)
 		p.ToolCalls().End(c.target.tool.Name, c.began, now, err)
-		c.reportFailure(err)
-	} else if err != nil && !c.attempt.Load().isRemote() && !c.isLookup() {
-		c.host.refused.Add(errdefs.ReasonOf(err))
-		c.reportFailure(err)
+		c.record(now, err)
+	} else if !c.isLookup() {
+		c.countWithoutPool(err)
 	}
 	if err != nil {
 		c.attempt.Load().countError(err)
+	}
+}
+
+// countWithoutPool counts a call that was refused, that a host tool has run, or that ran elsewhere. The place that has
+// run a call records it, unless that place was lost.
+func (c *Call) countWithoutPool(err error) {
+	isRemote := c.attempt.Load().isRemote()
+	if err != nil && !isRemote {
+		c.host.refused.Add(errdefs.ReasonOf(err))
+	}
+	if !isRemote || (err != nil && calls.Interrupted(err)) {
+		c.record(c.host.clock(), err)
 	}
 }
 

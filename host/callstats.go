@@ -1,9 +1,11 @@
 package host
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
+	"github.com/snakepit-go/snakepit/internal/calllog"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -52,11 +54,22 @@ func (c *Call) countOutput(m driver.Message) {
 	}
 }
 
-// reportFailure passes the error of a failed call to Config.OnFailure. Stored jobs report their own.
-func (c *Call) reportFailure(err error) {
-	if err != nil && c.host.cfg.OnFailure != nil && !jobs.IsRunID(c.id) {
-		c.host.cfg.OnFailure(c.where(), err)
+// record passes a failed or slow call to Config.Record. Stored jobs report their own attempts.
+func (c *Call) record(now time.Duration, err error) {
+	isSlow := now-c.arrived >= calllog.MinSlow && c.op.MayRun()
+	if (err == nil && !isSlow) || c.host.cfg.Record == nil || jobs.IsRunID(c.id) {
+		return
 	}
+	began := c.began
+	if began == 0 && c.attempt.Load() != nil { // A host tool has no queue, and another node's queue isn't known here.
+		began = c.arrived
+	}
+	began = cmp.Or(began, now)
+	checkpoint := min(time.Duration(c.checkpointTime.Load()), now-began)
+	c.host.cfg.Record(calllog.Call{
+		Where: c.where(), Identity: c.req.Identity, QueueName: c.req.Caller, Err: err,
+		Queue: began - c.arrived, Tool: now - began - checkpoint, Checkpoint: checkpoint,
+	})
 }
 
 // namesRelay reports whether the call is a message to an MCP server. Users haven't made such a call, and its

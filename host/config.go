@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
 	"github.com/snakepit-go/snakepit/host/internal/tracing"
+	"github.com/snakepit-go/snakepit/internal/calllog"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/defaults"
 	"github.com/snakepit-go/snakepit/internal/driver"
@@ -66,8 +67,9 @@ type Config struct {
 	MoveWithoutSave bool
 	// OnCall is called at the end of each call, which waits for it; may be nil.
 	OnCall func(where errdefs.Where, took time.Duration, err error)
-	// OnFailure is called for each failed call, on the node that counts it. It mustn't block; it may be nil.
-	OnFailure func(where errdefs.Where, err error)
+	// Record is called for each call that has failed or has taken calllog.MinSlow, on the node that counts it. It mustn't
+	// block; it may be nil.
+	Record func(calllog.Call)
 
 	MemoryStore checkpoint.Store // keeps the checkpoints of sessions' memory; nil: sessions have no memory
 	Carrier     *carry.Carrier   // holds other nodes' calls back in an upgrade, like those of HTTP; nil: no upgrade hands a port on

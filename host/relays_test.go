@@ -8,6 +8,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/internal/tracing"
+	"github.com/snakepit-go/snakepit/internal/calllog"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/driver/drivertest"
 	"github.com/snakepit-go/snakepit/internal/toolhints"
@@ -21,7 +22,7 @@ func TestCallOfARelayIsInNoListFigureOrTrace(t *testing.T) {
 	observe := func(c *host.Config, _ *drivertest.Launcher) {
 		c.Tracer = tracer
 		c.OnCall = func(where errdefs.Where, _ time.Duration, _ error) { seen = append(seen, "call "+where.Tool) }
-		c.OnFailure = func(where errdefs.Where, _ error) { seen = append(seen, "failure "+where.Tool) }
+		c.Record = func(call calllog.Call) { seen = append(seen, "failure "+call.Where.Tool) }
 	}
 	inBubble(t, observe, func(r *rig) {
 		const exposed = true

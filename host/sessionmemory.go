@@ -65,7 +65,9 @@ func (a *attempt) awaitCheckpoint(ctx context.Context, m driver.Message, ended e
 		return m, ended
 	}
 	a.release()
+	waitBegan := a.call.host.clock()
 	err := a.checkpoint.Wait(ctx)
+	a.call.checkpointTime.Store(int64(a.checkpoint.TimeInWorker() + a.call.host.clock() - waitBegan))
 	if span := a.checkpointSpan; span != nil {
 		a.checkpointSpan = nil
 		span.Finish(errdefs.Where{}, err)

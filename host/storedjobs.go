@@ -15,7 +15,7 @@ func (h *Host) jobLookups() jobs.Lookups {
 	return jobs.Lookups{
 		Target: h.findTarget, Session: h.cfg.Registry.Session, Shares: h.jobShares,
 		OwnTools: func() []driver.OfferedTool { return h.ownTools("") }, OthersTools: h.othersTools,
-		KnowsCall: h.callIDs.Knows, MarkDelivered: h.callIDs.MarkDelivered, Reserve: h.callIDs.Reserve, OnFailure: h.cfg.OnFailure,
+		KnowsCall: h.callIDs.Knows, MarkDelivered: h.callIDs.MarkDelivered, Reserve: h.callIDs.Reserve, Record: h.cfg.Record,
 	}
 }
 

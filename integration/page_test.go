@@ -88,6 +88,12 @@ func TestActivityCoversAllNodesWithinATokensPools(t *testing.T) {
 		{own, "GET /v1/activity/tools", `200…"tool":"private","calls":2`},
 		{own, "GET /v1/activity/errors?search=SHOP", "200…" + first.Address + "…" + second.Address},
 		{own, "GET /v1/activity/errors?search=%ff%fe1", `200…"entries":[]…"missing":[]`},
+		{own, "GET /v1/activity/calls?kind=failed&tool=private", "200…" + second.Address + "…" + first.Address + `…"total":2`},
+		{own, "GET /v1/activity/calls?kind=failed&caller=own&since=2020-01-01T00:00:00Z", `200…"total":1`},
+		{own, "GET /v1/activity/calls?sesion=ann", "400"},
+		{own, "GET /v1/activity/calls?since=yesterday", "400"},
+		{otherPool, "GET /v1/activity/calls", `200…"total":0`},
+		{oneTool, "GET /v1/activity/calls", "403"},
 		{own, "GET /v1/activity/logs?level=warn", `200…counting…!printed`},
 		{own, "GET /v1/activity/logs", `200…!"pool":""`},
 		{own, "GET /v1/activity/logs?level=loud", "400"},
@@ -105,6 +111,11 @@ func TestActivityCoversAllNodesWithinATokensPools(t *testing.T) {
 		{own, "POST" + worker + "/drain", "200"},
 	} {
 		here.want(t, c[0], c[1], "", c[2])
+	}
+	for token, want := range map[string]string{own: "private", otherPool: `"total": 0`, oneTool: "permission_denied"} {
+		if got := here.byGRPC(t, token, "calls"); !strings.Contains(got, want) {
+			t.Errorf("`calls` prints %s, want %s", got, want)
+		}
 	}
 	if audit, _ := os.ReadFile(filepath.Join(p.dir, "n1", "audit.log")); !strings.Contains(string(audit), `"action":"DrainWorker","outcome":"ok"`) {
 		t.Errorf("the audit log: %s", audit)

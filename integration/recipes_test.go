@@ -20,7 +20,7 @@ func TestRecipesWorkAsWritten(t *testing.T) {
 		title, _, _ := strings.Cut(recipe, "\n")
 		t.Run(title, func(t *testing.T) {
 			t.Parallel()
-			text := recipe
+			text := withFreeAddress(t, recipe)
 			for _, address := range []string{"127.0.0.1:7071", "127.0.0.1:7072", "127.0.0.1:7073"} {
 				text = strings.ReplaceAll(text, address, program.FreeAddress(t))
 			}

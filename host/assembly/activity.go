@@ -4,7 +4,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/snakepit-go/snakepit/host/internal/doors/activity"
-	"github.com/snakepit-go/snakepit/host/internal/doors/web"
+	"github.com/snakepit-go/snakepit/internal/calllog"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -17,10 +17,14 @@ func (h *Host) registerPeerServices(r grpc.ServiceRegistrar) {
 	snakepitv1.RegisterMemoryServer(r, &h.memory.server)
 }
 
-func (h *Host) activityRoutes() []web.Route {
+func (h *Host) openCallLog() {
+	h.callLog = calllog.Open(calllog.Config{Path: h.dirs.InData(calllog.File), Redact: h.logPolicy.RedactField, Logger: h.logger})
+}
+
+func (h *Host) survey() activity.Survey {
 	survey := activity.Survey{Own: &h.activity, Name: h.record.Node, Audit: h.audit.record}
 	if h.node != nil {
 		survey.Cluster = h.node.ClusterView()
 	}
-	return survey.Routes()
+	return survey
 }

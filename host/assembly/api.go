@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/deploy"
+	"github.com/snakepit-go/snakepit/host/internal/doors/activity"
 	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
 	"github.com/snakepit-go/snakepit/host/internal/doors/socket"
 	"github.com/snakepit-go/snakepit/host/internal/doors/upgrade"
@@ -106,7 +107,7 @@ func (h *Host) newAPI() *rpc.Server {
 		MaxClients: h.applied.maxClients(), Credentials: link.Credentials(),
 		MayOperate: func(ctx context.Context) bool { return link.Caller(ctx).MayOperate() },
 		Events:     h.telemetry.History(), Health: h.Health, Audit: h.audit.record, Access: h.tokens.server(h.PageURL),
-		Deploys: deploy.Server{Reconciler: h.deploys, Who: clientName},
+		Deploys: deploy.Server{Reconciler: h.deploys, Who: clientName}, CallLog: activity.CallLog{Survey: h.survey()},
 	}
 	if h.cfg.Successor != nil {
 		cfg.Upgrade = h.Upgrade

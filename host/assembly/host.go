@@ -26,6 +26,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/engine/keptresults"
 	"github.com/snakepit-go/snakepit/host/internal/logging"
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
+	"github.com/snakepit-go/snakepit/internal/calllog"
 	"github.com/snakepit-go/snakepit/internal/discover"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
@@ -59,6 +60,7 @@ type Host struct {
 
 	// openParts sets these.
 	telemetry  *telemetry.Hub
+	callLog    *calllog.Log
 	http       httpUpgrade
 	web        *web.Server // nil: no HTTP listener
 	ledger     *ledger.Ledger

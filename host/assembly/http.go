@@ -106,5 +106,5 @@ func (h *Host) httpRoutes() (routes []web.Route, background []func(context.Conte
 		}
 	}
 	view := &page.Page{Engine: h.engine}
-	return slices.Concat(routes, view.Routes(), h.activityRoutes(), web.Monitoring(h.telemetry.Handler(), h.health.readiness)), []func(context.Context){mcp.Run, view.Run}
+	return slices.Concat(routes, view.Routes(), h.survey().Routes(), web.Monitoring(h.telemetry.Handler(), h.health.readiness)), []func(context.Context){mcp.Run, view.Run}
 }

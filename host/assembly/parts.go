@@ -25,6 +25,7 @@ const lockWait = 2 * time.Second
 // left. No worker is launched before launchParts.
 func (h *Host) openParts(ctx context.Context) (err error) {
 	h.openTelemetry(ctx)
+	h.openCallLog()
 	if err := h.openHTTP(ctx); err != nil {
 		return err
 	}
@@ -128,7 +129,7 @@ func (h *Host) makeReloader() {
 
 // bindEngine gives the new engine to the parts that were made before it, and makes those that only use it.
 func (h *Host) bindEngine() {
-	h.activity.Bind(h.engine)
+	h.activity.Bind(h.engine, h.callLog)
 	h.watchers = &watchers{
 		cfg: h.cfg, runDir: h.dirs.Run(), engine: h.engine, stop: h.stop, logger: h.logger, reload: h.Reload, added: make(chan watched),
 	}

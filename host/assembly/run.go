@@ -54,6 +54,7 @@ func (h *Host) run(forced context.Context, endHTTP func()) {
 		parts.Go(func() { h.journal.Run(launching) })
 	}
 	parts.Go(func() { h.memory.store.Run(launching) }) // It outlasts the engine, whose stop takes last checkpoints.
+	parts.Go(func() { h.callLog.Run(launching) })
 	parts.Go(func() { h.tokens.run(launching) })
 	parts.Go(func() {
 		defer endObserving()          // Telemetry ends after the last reports of workers.

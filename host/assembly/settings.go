@@ -228,9 +228,7 @@ func (h *Host) engineConfig(l driver.Launcher) host.Config {
 	if h.http.port != nil {
 		cfg.Carrier = h.http.port.Carrier
 	}
-	if h.set.hasPage() {
-		cfg.OnFailure = h.activity.Journal.AddFailure
-	}
+	cfg.Record = h.callLog.Add
 	if h.registry != nil {
 		cfg.Registry = h.registry
 	}

@@ -201,11 +201,11 @@ test("a dialog keeps its value through a refresh and a late stack, and gives the
 });
 
 test("a search and an opened traceback stay through a refresh", async (t) => {
-  const entry = (number) => ({ number, node: "first", at: "2020-01-01T00:00:00Z", tool: "add", reason: "deadline", message: `error ${number}`, detail: `trace ${number}` });
-  const host = await open(t, "errors", { "/v1/activity/errors": { entries: [entry(1)], missing: [] } });
+  const entry = (number) => ({ id: `c${number}`, node: "first", at: "2020-01-01T00:00:00Z", tool: "add", reason: "deadline", message: `error ${number}`, detail: `trace ${number}` });
+  const host = await open(t, "errors", { "/v1/activity/calls": { calls: [entry(1)], dropped: [], missing: [] } });
   await page.getByText("Details").click();
   await role("searchbox", "Search errors").fill("add ");
-  host.answers["/v1/activity/errors"] = { entries: [entry(2), entry(1)], missing: [{ node: "second", why: "doesn't answer" }] };
+  host.answers["/v1/activity/calls"] = { calls: [entry(2), entry(1)], dropped: [], missing: [{ node: "second", why: "doesn't answer" }] };
   await refresh("Node second doesn't answer");
   assert.ok(await page.getByText("trace 1").isVisible());
   assert.equal(await role("searchbox", "Search errors").inputValue(), "add ");

@@ -126,6 +126,23 @@ test("errors name their job, and keep the tracebacks of two places", async () =>
   await heading("Arguments");
 });
 
+test("equal errors are found by each session, and by the id that their caller got", async () => {
+  const shown = [];
+  for (const session of ["ann", "bob"]) {
+    const response = await ask("tools/lookup", '{"early": true}', { "Snakepit-Session": session });
+    shown.push(/internal error [0-9a-f]{12}/.exec(await response.text())[0]);
+  }
+  for (const query of [{ session: "ann" }, { search: shown[0] }, { id: shown[0].slice(-12) }, { search: "tea shop/ann" }]) {
+    await page.goto(`${origin}/#errors?${new URLSearchParams(query)}`);
+    await see("session shop/ann");
+    assert.equal(await page.locator(".entries li").count(), 1);
+  }
+  await checkAtBothWidths("errors");
+  await page.goto(`${origin}/#errors?tool=until`);
+  await page.getByLabel("Calls").selectOption("slow");
+  await see("job shop/slow");
+});
+
 test("needed jobs come in pages, and jobs are cancelled and retried together", async () => {
   await open({ id: "shop/summary" });
   await see("1–50 of 121");

@@ -25,7 +25,7 @@ func (h *host) usage() (u usage) {
 		switch filepath.Base(path) { // A host that has run for long has these, however many sessions it has had.
 		case "snapshots":
 			return fs.SkipDir
-		case "last-loss":
+		case "last-loss", "calls.log":
 			return nil
 		}
 		u.files++

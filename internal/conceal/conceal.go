@@ -3,6 +3,7 @@
 package conceal
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -24,7 +25,8 @@ const (
 	maxRemembered = 4096
 	maxLogged     = 16 << 10
 
-	idMark = ": internal error "
+	idMark  = "internal error "
+	idBytes = 6
 
 	logHint       = "the host's log has the text under this id"
 	exceptionHint = logHint + "; to show its callers a text, a tool raises a class of snakepit.errors"
@@ -33,7 +35,7 @@ const (
 // Log writes the concealed texts. It's safe for concurrent use. A nil Log conceals, and writes nothing.
 type Log struct {
 	to  hclog.Logger
-	key []byte // keeps a caller from testing guesses of a text against its id
+	key []byte // keeps a caller from testing guesses of a text against the id of an error that has no call
 
 	mu     sync.Mutex // guards logged
 	logged map[string]bool
@@ -42,6 +44,21 @@ type Log struct {
 // NewLog returns a Log that writes at the level error.
 func NewLog(to hclog.Logger) *Log {
 	return &Log{to: to, key: []byte(rand.Text()), logged: map[string]bool{}}
+}
+
+// IDOf returns the id that callers get for a call's private error. It depends only on the call's id. So the node that has
+// run the call knows it too, and it reveals nothing of the text.
+func IDOf(call string) string {
+	sum := sha256.Sum256([]byte(call))
+	return hex.EncodeToString(sum[:idBytes])
+}
+
+// Mention returns the words by which an error's text gives an id. It returns nothing for an empty id.
+func Mention(id string) string {
+	if id == "" {
+		return ""
+	}
+	return idMark + id
 }
 
 type logKey struct{}
@@ -70,7 +87,7 @@ func (l *Log) Error(err error) *errdefs.Error {
 		traceback = x.Traceback
 		e.Exception = &errdefs.Exception{Type: x.Type, Bases: x.Bases}
 	}
-	e.Message = whole.PublicText() + idMark + l.write(e.Where, strings.TrimSuffix(e.Message+"; "+e.Hint, "; "), traceback)
+	e.Message = whole.PublicText() + ": " + Mention(l.write(e.Where, strings.TrimSuffix(e.Message+"; "+e.Hint, "; "), traceback))
 	e.Public, e.Hint, e.Faults = e.Message, hintFor(whole), nil
 	return &e
 }
@@ -96,8 +113,8 @@ func (l *Log) Failure(job jobwire.Job) *jobwire.Failure {
 	if f == nil || f.PublicText() == f.Message {
 		return f
 	}
-	where := errdefs.Where{Pool: job.Pool, Session: job.Session, Tool: job.Tool, Call: job.ID}
-	return &jobwire.Failure{Reason: f.Reason, Message: f.PublicText() + idMark + l.write(where, f.Message, "")}
+	where := errdefs.Where{Pool: job.Pool, Session: job.Session, Tool: job.Tool, Call: cmp.Or(job.RunOf, job.ID)} // A run has the id of its schedule while it runs.
+	return &jobwire.Failure{Reason: f.Reason, Message: f.PublicText() + ": " + Mention(l.write(where, f.Message, ""))}
 }
 
 // withoutCode copies an exception whose text is public. The original error may have other readers.
@@ -117,8 +134,12 @@ func (l *Log) write(where errdefs.Where, text, traceback string) (id string) {
 	}
 	sum := hmac.New(sha256.New, l.key)
 	_, _ = fmt.Fprint(sum, where.Call, "\x00", text) // A hash's writes never fail.
-	id = hex.EncodeToString(sum.Sum(nil)[:6])
-	if !l.isNew(id) {
+	digest := hex.EncodeToString(sum.Sum(nil)[:idBytes])
+	id = digest
+	if where.Call != "" {
+		id = IDOf(where.Call)
+	}
+	if !l.isNew(digest) {
 		return id
 	}
 	fields := []any{"id", id, "pool", where.Pool, "tool", where.Tool, "call", where.Call, "error", names.Line(text, maxLogged)}

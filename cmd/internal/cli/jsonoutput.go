@@ -57,6 +57,7 @@ func jsonOutputs() map[string][]jsonOutput {
 		"top":                  {{value: top.Report{}, lines: true}},
 		"logs":                 {{value: logLine{}, lines: true}},
 		"events":               {{value: events.Event{}, lines: true}},
+		"calls":                one(foundCalls{}),
 		"stack":                one([]driver.Stack{}),
 		"profile":              one(profileResult{}),
 		"crashes":              one([]crashes.Report{}),

@@ -159,7 +159,7 @@ failed, and 2 if the command line is wrong.`,
 		finds(p.benchCommand()))
 	addGroup(root, "Watch",
 		finds(p.statusCommand()), finds(p.topCommand()), finds(p.poolsCommand()), finds(p.workersCommand()), finds(p.sessionsCommand()),
-		finds(p.jobsCommand()), finds(p.eventsCommand()), p.logsCommand())
+		finds(p.jobsCommand()), finds(p.callsCommand()), finds(p.eventsCommand()), p.logsCommand())
 	addGroup(root, "Debug", p.doctorCommand(), finds(p.stackCommand()), finds(p.profileCommand()), p.crashesCommand(), p.hardwareCommand())
 	addGroup(root, "Change",
 		p.configCommand(), p.reloadCommand(), p.upgradeCommand(), p.drainCommand(), p.killCommand(), p.accessTokenCommand(), p.pageCommand(), p.cleanupCommand())

@@ -25,14 +25,16 @@ const (
 // ActivityReadRequest asks for a list.
 type ActivityReadRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// "workers", "tools", "errors" or "logs".
+	// "workers", "tools", "calls", "errors" or "logs". "errors" has the failed ones of "calls", as entries.
 	List string `protobuf:"bytes,1,opt,name=list,proto3" json:"list,omitempty"`
 	// The pools that the user's token is narrowed to; empty for all.
 	Pools []string `protobuf:"bytes,2,rep,name=pools,proto3" json:"pools,omitempty"`
 	// Only the errors and lines that contain this text, in upper or lower case.
 	Search string `protobuf:"bytes,3,opt,name=search,proto3" json:"search,omitempty"`
 	// Only the lines of this level and above; empty for all.
-	Level         string `protobuf:"bytes,4,opt,name=level,proto3" json:"level,omitempty"`
+	Level string `protobuf:"bytes,4,opt,name=level,proto3" json:"level,omitempty"`
+	// The query of the list "calls".
+	Calls         *FindCallsRequest `protobuf:"bytes,5,opt,name=calls,proto3" json:"calls,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -95,6 +97,13 @@ func (x *ActivityReadRequest) GetLevel() string {
 	return ""
 }
 
+func (x *ActivityReadRequest) GetCalls() *FindCallsRequest {
+	if x != nil {
+		return x.Calls
+	}
+	return nil
+}
+
 // ActivityReadResponse has the list that was asked for.
 type ActivityReadResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -103,7 +112,9 @@ type ActivityReadResponse struct {
 	// The tools that have been called.
 	Tools []*ActivityTool `protobuf:"bytes,2,rep,name=tools,proto3" json:"tools,omitempty"`
 	// Errors or lines of the log, newest first.
-	Entries       []*ActivityEntry `protobuf:"bytes,3,rep,name=entries,proto3" json:"entries,omitempty"`
+	Entries []*ActivityEntry `protobuf:"bytes,3,rep,name=entries,proto3" json:"entries,omitempty"`
+	// The failed and slow calls that fit.
+	Calls         *FindCallsResponse `protobuf:"bytes,4,opt,name=calls,proto3" json:"calls,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -155,6 +166,13 @@ func (x *ActivityReadResponse) GetTools() []*ActivityTool {
 func (x *ActivityReadResponse) GetEntries() []*ActivityEntry {
 	if x != nil {
 		return x.Entries
+	}
+	return nil
+}
+
+func (x *ActivityReadResponse) GetCalls() *FindCallsResponse {
+	if x != nil {
+		return x.Calls
 	}
 	return nil
 }
@@ -246,9 +264,9 @@ type ActivityEntry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Tells it from the node's other entries.
 	Number uint64 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
-	// When it last happened.
+	// When it happened.
 	At *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
-	// How often an error has happened. The other fields describe the last time.
+	// Always 1, except that a node of version 1.2 merges equal errors.
 	Count uint64 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
 	// The name of the node, which the asking node fills in.
 	Node string `protobuf:"bytes,4,opt,name=node,proto3" json:"node,omitempty"`
@@ -509,16 +527,18 @@ var File_snakepit_v1_activity_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_activity_proto_rawDesc = "" +
 	"\n" +
-	"\x1asnakepit/v1/activity.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17snakepit/v1/debug.proto\x1a\x16snakepit/v1/host.proto\"m\n" +
+	"\x1asnakepit/v1/activity.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19snakepit/v1/calllog.proto\x1a\x17snakepit/v1/debug.proto\x1a\x16snakepit/v1/host.proto\"\xa2\x01\n" +
 	"\x13ActivityReadRequest\x12\x12\n" +
 	"\x04list\x18\x01 \x01(\tR\x04list\x12\x14\n" +
 	"\x05pools\x18\x02 \x03(\tR\x05pools\x12\x16\n" +
 	"\x06search\x18\x03 \x01(\tR\x06search\x12\x14\n" +
-	"\x05level\x18\x04 \x01(\tR\x05level\"\xb2\x01\n" +
+	"\x05level\x18\x04 \x01(\tR\x05level\x123\n" +
+	"\x05calls\x18\x05 \x01(\v2\x1d.snakepit.v1.FindCallsRequestR\x05calls\"\xe8\x01\n" +
 	"\x14ActivityReadResponse\x123\n" +
 	"\aworkers\x18\x01 \x03(\v2\x19.snakepit.v1.WorkerStatusR\aworkers\x12/\n" +
 	"\x05tools\x18\x02 \x03(\v2\x19.snakepit.v1.ActivityToolR\x05tools\x124\n" +
-	"\aentries\x18\x03 \x03(\v2\x1a.snakepit.v1.ActivityEntryR\aentries\"\xf3\x01\n" +
+	"\aentries\x18\x03 \x03(\v2\x1a.snakepit.v1.ActivityEntryR\aentries\x124\n" +
+	"\x05calls\x18\x04 \x01(\v2\x1e.snakepit.v1.FindCallsResponseR\x05calls\"\xf3\x01\n" +
 	"\fActivityTool\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x0e\n" +
@@ -574,28 +594,32 @@ var file_snakepit_v1_activity_proto_goTypes = []any{
 	(*ActivityCommandRequest)(nil),  // 4: snakepit.v1.ActivityCommandRequest
 	(*ActivityCommandResponse)(nil), // 5: snakepit.v1.ActivityCommandResponse
 	nil,                             // 6: snakepit.v1.ActivityTool.ErrorsEntry
-	(*WorkerStatus)(nil),            // 7: snakepit.v1.WorkerStatus
-	(*Histogram)(nil),               // 8: snakepit.v1.Histogram
-	(*timestamppb.Timestamp)(nil),   // 9: google.protobuf.Timestamp
-	(*Stack)(nil),                   // 10: snakepit.v1.Stack
+	(*FindCallsRequest)(nil),        // 7: snakepit.v1.FindCallsRequest
+	(*WorkerStatus)(nil),            // 8: snakepit.v1.WorkerStatus
+	(*FindCallsResponse)(nil),       // 9: snakepit.v1.FindCallsResponse
+	(*Histogram)(nil),               // 10: snakepit.v1.Histogram
+	(*timestamppb.Timestamp)(nil),   // 11: google.protobuf.Timestamp
+	(*Stack)(nil),                   // 12: snakepit.v1.Stack
 }
 var file_snakepit_v1_activity_proto_depIdxs = []int32{
-	7,  // 0: snakepit.v1.ActivityReadResponse.workers:type_name -> snakepit.v1.WorkerStatus
-	2,  // 1: snakepit.v1.ActivityReadResponse.tools:type_name -> snakepit.v1.ActivityTool
-	3,  // 2: snakepit.v1.ActivityReadResponse.entries:type_name -> snakepit.v1.ActivityEntry
-	6,  // 3: snakepit.v1.ActivityTool.errors:type_name -> snakepit.v1.ActivityTool.ErrorsEntry
-	8,  // 4: snakepit.v1.ActivityTool.run_time:type_name -> snakepit.v1.Histogram
-	9,  // 5: snakepit.v1.ActivityEntry.at:type_name -> google.protobuf.Timestamp
-	10, // 6: snakepit.v1.ActivityCommandResponse.stacks:type_name -> snakepit.v1.Stack
-	0,  // 7: snakepit.v1.Activity.Read:input_type -> snakepit.v1.ActivityReadRequest
-	4,  // 8: snakepit.v1.Activity.Command:input_type -> snakepit.v1.ActivityCommandRequest
-	1,  // 9: snakepit.v1.Activity.Read:output_type -> snakepit.v1.ActivityReadResponse
-	5,  // 10: snakepit.v1.Activity.Command:output_type -> snakepit.v1.ActivityCommandResponse
-	9,  // [9:11] is the sub-list for method output_type
-	7,  // [7:9] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	7,  // 0: snakepit.v1.ActivityReadRequest.calls:type_name -> snakepit.v1.FindCallsRequest
+	8,  // 1: snakepit.v1.ActivityReadResponse.workers:type_name -> snakepit.v1.WorkerStatus
+	2,  // 2: snakepit.v1.ActivityReadResponse.tools:type_name -> snakepit.v1.ActivityTool
+	3,  // 3: snakepit.v1.ActivityReadResponse.entries:type_name -> snakepit.v1.ActivityEntry
+	9,  // 4: snakepit.v1.ActivityReadResponse.calls:type_name -> snakepit.v1.FindCallsResponse
+	6,  // 5: snakepit.v1.ActivityTool.errors:type_name -> snakepit.v1.ActivityTool.ErrorsEntry
+	10, // 6: snakepit.v1.ActivityTool.run_time:type_name -> snakepit.v1.Histogram
+	11, // 7: snakepit.v1.ActivityEntry.at:type_name -> google.protobuf.Timestamp
+	12, // 8: snakepit.v1.ActivityCommandResponse.stacks:type_name -> snakepit.v1.Stack
+	0,  // 9: snakepit.v1.Activity.Read:input_type -> snakepit.v1.ActivityReadRequest
+	4,  // 10: snakepit.v1.Activity.Command:input_type -> snakepit.v1.ActivityCommandRequest
+	1,  // 11: snakepit.v1.Activity.Read:output_type -> snakepit.v1.ActivityReadResponse
+	5,  // 12: snakepit.v1.Activity.Command:output_type -> snakepit.v1.ActivityCommandResponse
+	11, // [11:13] is the sub-list for method output_type
+	9,  // [9:11] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_activity_proto_init() }
@@ -603,6 +627,7 @@ func file_snakepit_v1_activity_proto_init() {
 	if File_snakepit_v1_activity_proto != nil {
 		return
 	}
+	file_snakepit_v1_calllog_proto_init()
 	file_snakepit_v1_debug_proto_init()
 	file_snakepit_v1_host_proto_init()
 	type x struct{}

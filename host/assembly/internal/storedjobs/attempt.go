@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
+	"github.com/snakepit-go/snakepit/internal/calllog"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/identity"
@@ -55,17 +56,18 @@ func (l *Layer) attempt(ctx context.Context, run jobstore.Run) jobstore.Outcome 
 			e.Hint = "an attempt has the timeout of the job's plan, or else stream_timeout, unless its tool has a shorter one"
 		}
 		o.Err = &e
-		l.reportFailure(run.Job, o)
 	}
+	l.recordAttempt(run.Job, call, o, time.Since(began))
 	return o
 }
 
-// reportFailure names the job in the place of the call, so that the web page can link to it.
-func (l *Layer) reportFailure(job jobwire.Job, o jobstore.Outcome) {
-	if l.lookups.OnFailure != nil && o.Verdict != jobstore.NotBegun && o.Verdict != jobstore.Undecided {
-		where := errdefs.Where{Node: o.Node, Pool: job.Pool, Worker: o.Worker, Session: job.Session, Tool: job.Tool, Call: jobs.RunID(job.ID)}
-		l.lookups.OnFailure(where, o.Err)
+// recordAttempt names the job in the place of the call, so that the job's id finds the record.
+func (l *Layer) recordAttempt(job jobwire.Job, call storedCall, o jobstore.Outcome, took time.Duration) {
+	if l.lookups.Record == nil || o.Verdict == jobstore.NotBegun || o.Verdict == jobstore.Undecided {
+		return
 	}
+	where := errdefs.Where{Pool: job.Pool, Worker: o.Worker, Session: job.Session, Tool: job.Tool, Call: job.ID}
+	l.lookups.Record(calllog.Call{Where: where, IsJob: true, Identity: call.Identity, QueueName: call.Call.Caller, Err: o.Err, Tool: took})
 }
 
 // release is jobstore.Config.Release. If it fails, the call's id and result stay until result_ttl.

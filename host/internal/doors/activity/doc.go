@@ -1,7 +1,7 @@
 // Package activity tells the web page what all nodes are doing: their workers, their figures by tool,
-// and their recent errors and log lines.
+// their failed and slow calls, and their recent log lines. [CallLog] offers the search for calls to clients too.
 //
-// A [Journal] remembers a node's errors and lines. A [Server] answers for one node, and a [Survey]
+// A [Journal] remembers a node's lines. A [Server] answers for one node, and a [Survey]
 // asks the servers of all nodes and merges their answers.
 //
 // # Routes
@@ -14,6 +14,7 @@
 //
 // These need the role operate:
 //
+//   - GET /v1/activity/calls has the records of failed and slow calls. The manual's page operations lists its filters.
 //   - GET /v1/activity/errors?search= and GET /v1/activity/logs?search=&level= have the newest 200 entries
 //     that fit. A token with pools sees only those pools' entries, and none of the host's own lines.
 //   - GET /v1/nodes/ID/workers/WORKER/stacks, and POST to drain or kill in the place of stacks, reach a

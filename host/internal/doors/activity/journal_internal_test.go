@@ -1,59 +1,35 @@
 package activity
 
 import (
-	"strings"
 	"sync"
 	"testing"
-	"unicode/utf8"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host/internal/logging"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 func newJournal() *Journal { return &Journal{Redact: logging.NewPolicy().RedactField} }
 
-func TestAFloodPushesOutNeitherOtherErrorsNorWarnings(t *testing.T) {
+func TestAFloodPushesOutNoWarning(t *testing.T) {
 	t.Parallel()
 	j := newJournal()
 	log := j.Tee(hclog.NewNullLogger()).With("worker", "a-0123abcd-1")
 	log.Warn("rare")
-	j.AddFailure(errdefs.Where{}, errdefs.New(errdefs.Internal, "rare"))
 	var floods sync.WaitGroup
 	for range 4 {
 		floods.Go(func() {
 			for range keptLines {
 				log.Log(hclog.Debug, "printed")
-				j.AddFailure(errdefs.Where{}, errdefs.New(errdefs.Deadline, "often"))
-				newest(j.recentErrors(), nil)
 			}
 		})
 	}
 	floods.Wait()
-	if got := j.recentErrors(); len(got) != 2 || got[1].count != 4*keptLines {
-		t.Errorf("the errors: %v", newest(got, nil))
-	}
 	lines := j.recentLines()
 	found := newest(lines, &snakepitv1.ActivityReadRequest{Search: "RARE"})
 	if len(lines) != keptLines+1 || len(newest(lines, nil)) != maxEntries || len(found) != 1 {
 		t.Errorf("%d lines, and the search finds %v", len(lines), found)
-	}
-}
-
-func TestTheSameErrorFromTwoPlacesKeepsBothTracebacks(t *testing.T) {
-	t.Parallel()
-	j := newJournal()
-	for _, place := range []string{"line 3", "line 9", "line 3"} {
-		j.AddFailure(errdefs.Where{}, &errdefs.Error{Message: "KeyError: 'a'", Exception: &errdefs.Exception{Traceback: place}})
-	}
-	for _, hint := range []string{"3 calls wait", "4 calls wait"} {
-		j.AddFailure(errdefs.Where{}, &errdefs.Error{Message: "full", Hint: hint})
-	}
-	got := j.recentErrors()
-	if len(got) != 3 || got[0].detail != "line 9" || got[1].detail != "line 3" || got[1].count != 2 || got[2].count != 2 {
-		t.Errorf("the errors: %v", newest(got, nil))
 	}
 }
 
@@ -66,19 +42,6 @@ func TestASearchCanAskForAFieldsWholeValue(t *testing.T) {
 	log.Info("another", "job", "ab")
 	if got := newest(j.recentLines(), &snakepitv1.ActivityReadRequest{Search: "job=a "}); len(got) != 2 || got[0].GetMessage() != "last" {
 		t.Errorf("the search finds %v", got)
-	}
-}
-
-func TestErrorsAreBoundedAndHideSecrets(t *testing.T) {
-	t.Parallel()
-	j, long := newJournal(), strings.Repeat("€", 1000)
-	for i := range keptErrors + 1 {
-		j.AddFailure(errdefs.Where{Session: long}, &errdefs.Error{Message: "password=hunter2 " + long + strings.Repeat("x", i)})
-	}
-	all := j.recentErrors()
-	e := all[0]
-	if len(all) != keptErrors || len(e.message+e.Session) > maxMessage+maxName+10 || !utf8.ValidString(e.message) || strings.Contains(e.message, "hunter2") {
-		t.Errorf("%d errors, the first: %+v", len(all), e)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -43,7 +44,7 @@ func (t tee) LogLines(level hclog.Level, message string, pairs ...any) {
 func (t tee) Keep(level hclog.Level, message string, pairs ...any) {
 	if level >= hclog.Info || t.where.Worker != "" {
 		t.journal.addLine(&entry{
-			Where: t.where, count: 1, at: time.Now(), level: level,
+			Where: t.where, at: time.Now(), level: level,
 			message: t.journal.clean(message, maxMessage), detail: t.fieldsOf(pairs),
 		})
 	}
@@ -86,5 +87,5 @@ func (t tee) fieldsOf(pairs []any) string {
 		name := fmt.Sprint(pair[0])
 		fields = append(fields, name+"="+t.journal.Redact(name, fmt.Sprint(pair[1:]...)))
 	}
-	return shorten(strings.Join(fields, " "), maxMessage)
+	return names.Abridge(strings.Join(fields, " "), maxMessage)
 }

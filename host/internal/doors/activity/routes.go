@@ -1,6 +1,7 @@
 package activity
 
 import (
+	"context"
 	"encoding/json"
 	"net/http"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
 	"github.com/snakepit-go/snakepit/host/internal/doors/web"
 	"github.com/snakepit-go/snakepit/internal/access"
+	"github.com/snakepit-go/snakepit/internal/names"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
@@ -21,12 +23,13 @@ type (
 	serve  = func(http.ResponseWriter, *http.Request) error
 )
 
-// Routes lists the survey's routes. Errors and logs are for operators, since they quote what callers have sent.
+// Routes lists the survey's routes. Calls, errors and logs are for operators, since they quote what callers have sent.
 func (s Survey) Routes() []web.Route {
 	return []web.Route{
 		{Pattern: "GET /v1/nodes", Role: access.Read, Serve: s.listNodes},
 		{Pattern: "GET /v1/activity/workers", Role: access.Read, Serve: s.listWorkers},
 		{Pattern: "GET /v1/activity/tools", Role: access.Read, Serve: s.listTools},
+		{Pattern: "GET /v1/activity/calls", Role: access.Operate, Serve: s.listCalls},
 		{Pattern: "GET /v1/activity/errors", Role: access.Operate, Serve: s.listEntries("errors")},
 		{Pattern: "GET /v1/activity/logs", Role: access.Operate, Serve: s.listEntries("logs")},
 		{Pattern: "GET /v1/nodes/{node}/workers/{worker}/stacks", Role: access.Operate, Serve: s.readStacks},
@@ -76,7 +79,7 @@ func (s Survey) endWorker(command, action string) serve {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		req := commandRequest(r, command)
 		_, err := s.command(r.Context(), r.PathValue("node"), req)
-		s.Audit(r.Context(), action, rpc.Target{Node: shorten(r.PathValue("node"), maxName), Worker: req.GetWorker()}, err)
+		s.Audit(r.Context(), action, rpc.Target{Node: names.Abridge(r.PathValue("node"), maxName), Worker: req.GetWorker()}, err)
 		if err != nil {
 			return err
 		}
@@ -85,11 +88,19 @@ func (s Survey) endWorker(command, action string) serve {
 }
 
 func readRequest(r *http.Request, list string) *snakepitv1.ActivityReadRequest {
-	return &snakepitv1.ActivityReadRequest{List: list, Pools: access.Of(r.Context()).Pools}
+	return &snakepitv1.ActivityReadRequest{List: list, Pools: poolsOf(r.Context())}
 }
 
 func commandRequest(r *http.Request, command string) *snakepitv1.ActivityCommandRequest {
-	return &snakepitv1.ActivityCommandRequest{Command: command, Worker: shorten(r.PathValue("worker"), maxName), Pools: access.Of(r.Context()).Pools}
+	return &snakepitv1.ActivityCommandRequest{Command: command, Worker: names.Abridge(r.PathValue("worker"), maxName), Pools: poolsOf(r.Context())}
+}
+
+// poolsOf returns the pools that a request's principal is narrowed to; nil: it may use all.
+func poolsOf(ctx context.Context) []string {
+	if p := access.Of(ctx); !p.HasPool("") {
+		return p.Pools
+	}
+	return nil
 }
 
 // jsonMessage is a message in the form that the other routes give it.

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/internal/calllog"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/stacks"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -24,11 +25,15 @@ type Server struct {
 
 	Journal Journal
 
+	calls  *calllog.Log // set before engine
 	engine atomic.Pointer[host.Host]
 }
 
-// Bind gives the server its engine. Other nodes can ask before the engine exists, and are refused.
-func (s *Server) Bind(engine *host.Host) { s.engine.Store(engine) }
+// Bind gives the server its engine and its record of calls. Other nodes can ask before the engine exists, and are refused.
+func (s *Server) Bind(engine *host.Host, calls *calllog.Log) {
+	s.calls = calls
+	s.engine.Store(engine)
+}
 
 // Read implements snakepitv1.ActivityServer.
 func (s *Server) Read(_ context.Context, req *snakepitv1.ActivityReadRequest) (*snakepitv1.ActivityReadResponse, error) {
@@ -37,6 +42,7 @@ func (s *Server) Read(_ context.Context, req *snakepitv1.ActivityReadRequest) (*
 		return nil, errdefs.ToStatus(errStarting())
 	}
 	resp := &snakepitv1.ActivityReadResponse{}
+	mayRead := func(pool string) bool { return allows(req.GetPools(), pool) }
 	switch req.GetList() {
 	case "workers":
 		for _, w := range engine.Workers("") {
@@ -44,8 +50,12 @@ func (s *Server) Read(_ context.Context, req *snakepitv1.ActivityReadRequest) (*
 		}
 	case "tools":
 		resp.Tools = toolsOf(engine, req)
+	case "calls":
+		resp.Calls = s.calls.Find(req.GetCalls(), mayRead)
 	case "errors":
-		resp.Entries = newest(s.Journal.recentErrors(), req)
+		for _, r := range s.calls.Find(&calllog.Query{Kind: calllog.Failed, Search: req.GetSearch()}, mayRead).GetCalls() {
+			resp.Entries = append(resp.Entries, failureToEntry(r))
+		}
 	case "logs":
 		least := hclog.LevelFromString(req.GetLevel())
 		resp.Entries = newest(slices.DeleteFunc(s.Journal.recentLines(), func(e *entry) bool { return e.level < least }), req)
@@ -112,7 +122,7 @@ func newest(all []*entry, req *snakepitv1.ActivityReadRequest) (found []*snakepi
 	search := strings.ToLower(req.GetSearch())
 	fits := func(text string) bool { return strings.Contains(strings.ToLower(text), search) }
 	for _, e := range slices.Backward(all) {
-		texts := []string{e.Pool, e.Worker, e.Tool, e.Session, e.Call, e.reason, e.message, e.detail + " "}
+		texts := []string{e.Pool, e.Worker, e.message, e.detail + " "}
 		if len(found) < maxEntries && allows(req.GetPools(), e.Pool) && slices.ContainsFunc(texts, fits) {
 			found = append(found, entryToWire(e))
 		}

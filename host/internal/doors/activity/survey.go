@@ -59,15 +59,22 @@ func (s Survey) readAll(ctx context.Context, req *snakepitv1.ActivityReadRequest
 		asking.Go(func() { answers[i], failures[i] = s.read(ctx, n, req) })
 	}
 	asking.Wait()
-	all, missing := &snakepitv1.ActivityReadResponse{}, []absence{}
+	all, missing := &snakepitv1.ActivityReadResponse{Calls: &snakepitv1.FindCallsResponse{}}, []absence{}
 	for i, n := range nodes {
 		if failures[i] != nil {
-			missing = append(missing, absence{n.Name, "doesn't answer"})
+			missing = append(missing, absence{n.Name, whyMissing(failures[i])})
 			continue
 		}
 		join(all, answers[i], n)
 	}
 	return all, missing
+}
+
+func whyMissing(err error) string {
+	if errdefs.ReasonOf(errdefs.FromStatus(err)) == errdefs.Unimplemented {
+		return "runs an older version"
+	}
+	return "doesn't answer"
 }
 
 func (s Survey) read(ctx context.Context, n node, req *snakepitv1.ActivityReadRequest) (*snakepitv1.ActivityReadResponse, error) {
@@ -91,6 +98,7 @@ func join(all, part *snakepitv1.ActivityReadResponse, from node) {
 		all.Entries = append(all.Entries, e)
 	}
 	all.Tools = append(all.Tools, part.GetTools()...)
+	joinCalls(all.GetCalls(), part.GetCalls(), from)
 }
 
 // command runs a command on the node with the id.

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/internal/stats"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -40,11 +41,23 @@ func toolToWire(pool, name string, t stats.ToolTotals) *snakepitv1.ActivityTool 
 
 func entryToWire(e *entry) *snakepitv1.ActivityEntry {
 	wire := &snakepitv1.ActivityEntry{
-		Number: e.number, At: timestamppb.New(e.at), Count: e.count, Reason: e.reason, Message: e.message, Detail: e.detail,
-		Pool: e.Pool, Worker: e.Worker, Tool: e.Tool, Session: e.Session, Call: e.Call,
+		Number: e.number, At: timestamppb.New(e.at), Count: 1, Message: e.message, Detail: e.detail,
+		Pool: e.Pool, Worker: e.Worker,
 	}
 	if e.level != hclog.NoLevel {
 		wire.Level = e.level.String()
+	}
+	return wire
+}
+
+func failureToEntry(r *snakepitv1.CallRecord) *snakepitv1.ActivityEntry {
+	wire := &snakepitv1.ActivityEntry{
+		Number: micros(r.GetAt().AsTime().Sub(time.Unix(0, 0))), At: r.GetAt(), Count: 1,
+		Reason: r.GetReason(), Message: r.GetMessage(), Detail: r.GetDetail(),
+		Pool: r.GetPool(), Worker: r.GetWorker(), Tool: r.GetTool(), Session: r.GetSession(), Call: r.GetId(),
+	}
+	if r.GetJob() {
+		wire.Call = jobs.RunID(r.GetId())
 	}
 	return wire
 }

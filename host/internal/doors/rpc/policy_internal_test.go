@@ -77,6 +77,7 @@ func TestEachMethodThatIsServedHasAPolicy(t *testing.T) {
 	t.Parallel()
 	served := NewServer(nil, Config{
 		Access:  snakepitv1.UnimplementedAccessServer{},
+		CallLog: snakepitv1.UnimplementedCallLogServer{},
 		Deploys: noDeploys{},
 		Events:  &events.History{},
 		Health:  func(context.Context, string) error { return nil },

@@ -36,6 +36,9 @@ func (a *api) checkScope(ctx context.Context, op *policy.Policy, req any) error 
 	if p.Has(access.Admin) || roleIn(op) != access.Operate {
 		return nil
 	}
+	if _, isSearch := req.(*snakepitv1.FindCallsRequest); isSearch {
+		return nil // Its answer has only the principal's pools.
+	}
 	t := targetOf(req)
 	isNoSize := func(knob string) bool { return knob != "pool_size" && knob != "min_size" && knob != "max_size" }
 	if slices.ContainsFunc(t.Knobs, isNoSize) {

@@ -92,6 +92,8 @@ type Config struct {
 		// Summary is for the status; nil: nothing was ever deployed.
 		Summary() *snakepitv1.DeployState
 	}
+	// CallLog searches the records of failed and slow calls; nil: that isn't served.
+	CallLog snakepitv1.CallLogServer
 	// Events are what has happened in the host; nil: they aren't served.
 	Events *events.History
 	// Health answers gRPC's health checks, with pool_not_found for an unknown service; nil: they
@@ -195,6 +197,9 @@ func (a *api) register(g grpc.ServiceRegistrar) {
 	}
 	if a.cfg.Deploys != nil {
 		snakepitv1.RegisterDeploysServer(g, a.cfg.Deploys)
+	}
+	if a.cfg.CallLog != nil {
+		snakepitv1.RegisterCallLogServer(g, a.cfg.CallLog)
 	}
 	if a.cfg.Events != nil {
 		snakepitv1.RegisterEventsServer(g, eventsServer{history: a.cfg.Events, draining: a.draining})

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/snakepit-go/snakepit/internal/calllog"
 	"github.com/snakepit-go/snakepit/internal/driver"
-	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // runPrefix begins the ids of the calls that stored jobs make. No token's name has a parenthesis.
@@ -55,8 +55,8 @@ type Lookups struct {
 	Shares func() map[string]Share
 	// OwnTools lists the tools of this node, and OthersTools those of the other live nodes.
 	OwnTools, OthersTools func() []driver.OfferedTool
-	// OnFailure is host.Config.OnFailure, and may be nil. The engine leaves the attempts of jobs to their layer, which knows the jobs' ids.
-	OnFailure func(errdefs.Where, error)
+	// Record is host.Config.Record, and may be nil. The engine leaves the attempts of jobs to their layer, which knows the jobs' ids.
+	Record func(calllog.Call)
 	// These are methods of callids.Table.
 	KnowsCall, MarkDelivered func(id string) bool
 	Reserve                  func(ctx context.Context, id string, most time.Duration) (isFree bool, undo func(), err error)

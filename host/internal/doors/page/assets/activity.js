@@ -1,15 +1,14 @@
-// The views of what all nodes have done: figures by tool, recent errors and logs.
+// The views of what all nodes have done: figures by tool, and logs.
 
 import { address, amend, queryOf } from "./address.js";
 import { get } from "./api.js";
-import { badge, card, h, more, pre, warning } from "./dom.js";
+import { badge, card, h, warning } from "./dom.js";
 import { count, moment, span, sum } from "./format.js";
 import { jobLines } from "./joblogs.js";
 import { jobLink } from "./jobparts.js";
-import { currentSearch, keptSearchBox, PagedTable, refresh } from "./lists.js";
+import { keptSearchBox, PagedTable, refresh } from "./lists.js";
 
 const MAX_ENTRIES = 200; // of one answer
-const JOB_PREFIX = "(job)/"; // in the place of a call's id, before the id of a job
 const LEVELS = { "": "All lines", info: "Info and above", warn: "Warnings and errors", error: "Errors" };
 
 const figures = new PagedTable("tools");
@@ -33,13 +32,6 @@ export async function calls() {
   tools.some((t) => t.tool === "(other)") && h("p", { class: "quiet" }, "A node counts 128 tools of a pool by name. The row (other) sums up the further tools."))];
 }
 
-export async function errors() {
-  const search = currentSearch();
-  const { entries, missing } = await get(`/v1/activity/errors?${queryOf({ search })}`);
-  return [h("h1", {}, "Errors"), absences(missing, "errors"),
-    card("Failed calls, newest first", keptSearchBox("errors"), listOf(entries, failure, search ? "Nothing fits the search." : "No call has failed."))];
-}
-
 export async function logs() {
   const { query } = address();
   const { entries, missing } = await (query.job ? jobLines(query) : get(`/v1/activity/logs?${queryOf({ search: query.search, level: query.level })}`));
@@ -61,17 +53,6 @@ function listOf(entries, draw, empty) {
   return [
     h("ol", { class: "entries" }, entries.map((entry) => h("li", { "data-key": `${entry.node} ${entry.number}` }, draw(entry)))),
     entries.length >= MAX_ENTRIES && h("p", { class: "quiet" }, `These are the newest ${MAX_ENTRIES}. A search also finds older entries.`),
-  ];
-}
-
-function failure(e) {
-  const job = e.call?.startsWith(JOB_PREFIX) && e.call.slice(JOB_PREFIX.length);
-  const where = ["node", "pool", "worker", "session", !job && "call"].filter((name) => e[name]).map((name) => `${name} ${e[name]}`);
-  return [
-    h("div", { class: "row" }, h("b", {}, e.tool), badge(e.reason, false), time(e), e.count > 1 && `${count(e.count)} times`),
-    h("code", {}, e.message),
-    h("div", {}, h("small", {}, where.join(" · "), job && [" · job ", jobLink(job)])),
-    e.detail !== "" && more("Details", pre(e.detail)),
   ];
 }
 

@@ -1,10 +1,10 @@
 // The filter of the list of jobs: its fields, and the buttons that change all jobs that fit it.
 
 import { action } from "./actions.js";
-import { address, amend, queryOf } from "./address.js";
+import { address, queryOf } from "./address.js";
 import { h } from "./dom.js";
-import { counted, LOCAL_ZONE, moment } from "./format.js";
-import { refreshAfterTyping } from "./lists.js";
+import { filterControls } from "./filter.js";
+import { counted, moment } from "./format.js";
 
 const STATES = ["queued", "running", "done", "failed", "cancelled"];
 /** By the names that the page's address and the host's query have. */
@@ -17,25 +17,11 @@ export const currentFilter = () => Object.fromEntries(Object.entries(address().q
 
 /** @param {Filter} filter @param {boolean} operates */
 export function filterFields(filter, operates) {
-  const field = (name, control, value = filter[name], valueOf = (text) => text) => {
-    control.value = value ?? "";
-    control.oninput = () => {
-      amend({ [name]: valueOf(control.value) });
-      refreshAfterTyping();
-    };
-    control.id = `filter-${name}`;
-    const zone = control.type === "datetime-local" && ` (${LOCAL_ZONE})`;
-    return h("div", { "data-key": name }, h("label", { for: control.id }, LABELS[name], zone), control);
-  };
-  const text = (name) => field(name, h("input", { type: "search", maxlength: 256 }), filter[name], (typed) => typed.trim());
-  const time = (name) => field(name, h("input", { type: "datetime-local", max: "9999-12-31T23:59" }), toLocal(filter[name]), (local) => local && new Date(local).toISOString());
+  const { choice, text, time } = filterControls(LABELS, filter);
   return h("div", { class: "filter", role: "search" },
-    field("state", h("select", {}, h("option", { value: "" }, "All"), STATES.map((state) => h("option", { value: state }, state)))),
+    choice("state", { "": "All", ...Object.fromEntries(STATES.map((state) => [state, state])) }),
     text("prefix"), text("tool"), text("session"), operates && text("caller"), h("div", { class: "times" }, time("since"), time("until")));
 }
-
-/** Gives a time as a datetime-local field takes it. @param {string | undefined} time */
-const toLocal = (time) => time && moment(time).slice(0, "2030-05-01 03:00".length).replace(" ", "T");
 
 /** The host refuses to change jobs without a filter. @param {Filter} filter */
 export function filterActions(filter) {

@@ -4,10 +4,11 @@
 // fills an empty view or patches the one that is shown, so it discards nothing, however late it comes.
 // Each view asks the host every few seconds, so each notices that the host is away or the login has ended.
 
-import { calls, errors, logs } from "./activity.js";
+import { calls, logs } from "./activity.js";
 import { address } from "./address.js";
 import { endLogin, get, signIn } from "./api.js";
 import { h, show } from "./dom.js";
+import { errors } from "./errors.js";
 import { forgetRecord } from "./jobrecord.js";
 import { jobs } from "./jobs.js";
 import { tokenForm, USED_LINK, whySignedOut } from "./signin.js";
