@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/snakepit-go/snakepit/host/internal/engine/durability"
 	"github.com/snakepit-go/snakepit/host/internal/engine/sessions"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
@@ -21,6 +23,8 @@ type SessionStatus struct {
 	Node      string    // the node that owns it
 	ExpiresAt time.Time // the time when it expires unless it's used before; zero: never, or not known here
 	Away      bool      // another node owns it; only that node knows when it expires
+	UsedAt    time.Time // as in driver.SessionUse; zero: not known. Only lists set UsedAt and StateSize.
+	StateSize uint64    // of the state's keys and values, in bytes
 
 	Memory *SessionMemory // nil: the session has never used ctx.session.memory
 
@@ -63,8 +67,43 @@ func (h *Host) SessionPage(ctx context.Context, q replicated.SessionQuery) ([]Se
 		if !list[i].Away && list[i].TTL > 0 {
 			list[i].ExpiresAt = h.sessions.Find(r.ID).ExpiresAt(now)
 		}
+		list[i].StateSize = h.stateSize(ctx, r.ID)
 	}
+	h.fillLastUse(ctx, list, q.Limit > 0)
 	return list, counts, nil
+}
+
+func (h *Host) stateSize(ctx context.Context, id driver.SessionID) (size uint64) {
+	// The list's time may be up, but this read doesn't block. A session that has ended meanwhile has no state.
+	state, _ := h.cfg.Registry.State(context.WithoutCancel(ctx), id)
+	for key, value := range state {
+		size += uint64(len(key)) + uint64(len(value.Bytes))
+	}
+	return size
+}
+
+// fillLastUse asks other nodes only for a page, since each of their sessions takes a request. A session whose node
+// doesn't answer gets no time.
+func (h *Host) fillLastUse(ctx context.Context, list []SessionStatus, isPage bool) {
+	const maxAsking, patience = 16, useWait / 4 // The web page asks for its list every two seconds.
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	var asking errgroup.Group
+	asking.SetLimit(maxAsking)
+	for i, s := range list {
+		if !s.Away {
+			list[i].UsedAt = h.sessions.LastCallOf(s.ID)
+		} else if isPage && s.Node != "" && !h.isUnavailable(s.Node) && ctx.Err() == nil {
+			asking.Go(func() error {
+				use, err := h.useOf(ctx, s)
+				list[i].UsedAt = use.UsedAt
+				return err
+			})
+		}
+	}
+	if err := asking.Wait(); err != nil {
+		h.log.Debug("when some sessions were used isn't known", "error", err)
+	}
 }
 
 func (h *Host) findSessions(ctx context.Context, q replicated.SessionQuery) ([]driver.Session, replicated.SessionCounts, error) {

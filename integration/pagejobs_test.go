@@ -45,7 +45,8 @@ func (d doors) browseRecords(t *testing.T, chromium, dataDir string) {
 	d.want(t, token, "GET /v1/jobs", "", "200…!total")
 	d.want(t, token, "GET /v1/jobs?total=yes", "", "400")
 	d.want(t, token, "DELETE /v1/jobs?state=queued&total=true", "", "400")
-	f := d.foreign(t, "TOKEN="+token, "SNAKEPIT_TEST_SCREENSHOTS="+os.Getenv("SNAKEPIT_TEST_SCREENSHOTS"))
+	other := d.token(t, "mall", "--data-dir", dataDir)
+	f := d.foreign(t, "TOKEN="+token, "OTHER_TOKEN="+other, "SNAKEPIT_TEST_SCREENSHOTS="+os.Getenv("SNAKEPIT_TEST_SCREENSHOTS"))
 	f.exec(t, "node", "browser_records.mjs", chromium, d.signInLink(t, "--data-dir", dataDir))
 }
 

@@ -40,6 +40,8 @@ const (
 	// startModule is the SDK's logger for the error of a failed start. Its records are dropped, because
 	// the host gets that error directly.
 	startModule = "snakepit.start"
+	// printModule marks a line that a job has printed. It comes as a record so that it can name its job, and is shown as printed text.
+	printModule = "snakepit.print"
 )
 
 // Write implements io.Writer. It never fails.
@@ -126,6 +128,10 @@ func (o *toolOutput) record(line []byte) bool {
 	}
 	module, _ := fields["@module"].(string)
 	if module == startModule {
+		return true
+	}
+	if module == printModule {
+		o.write([]byte(message + "\n"))
 		return true
 	}
 	logger, ok := o.shared.to.(recordLogger)

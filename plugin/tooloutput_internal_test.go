@@ -26,6 +26,7 @@ func TestRecordsAreTakenOutOfWhatAWorkerPrints(t *testing.T) {
 		`{"@level": broken` + "\nnext\n": `{"@level": broken` + "\nnext\n",
 		`{"a": 1}` + "\n{":               `{"a": 1}` + "\n{",
 		`{"@level":"debug","@message":"Traceback","@module":"snakepit.start"}` + "\nx": "x",
+		`{"@level":"debug","@message":"a job","@module":"snakepit.print"}` + "\nx":     "a job\nx",
 		`{"@` + strings.Repeat("x", 3*maxRecord):                                       `{"@` + strings.Repeat("x", 3*maxRecord),
 	} {
 		for _, size := range []int{1, 7, len(in)} {

@@ -101,8 +101,8 @@ type lineKeeper interface {
 // bypassesLogger reports whether output shows a line itself. An output without a log gives records to logger.
 func (l *workerLog) bypassesLogger(raw []byte) bool {
 	_, hasLog := l.output.shared.to.(recordLogger)
-	_, _, isRecord := decodeRecord(raw)
-	return hasLog || !isRecord
+	fields, _, isRecord := decodeRecord(raw)
+	return hasLog || !isRecord || fields["@module"] == printModule
 }
 
 // stdoutLine takes a line of standard output, where a worker should print nothing but its handshake.

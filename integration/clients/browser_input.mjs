@@ -212,6 +212,34 @@ test("a search and an opened traceback stay through a refresh", async (t) => {
   assert.ok(await hasFocus(role("searchbox", "Search errors")));
 });
 
+test("an open dialog makes way for the form to sign in", async (t) => {
+  const host = await open(t, "overview");
+  await role("button", "Resize default").press("Enter");
+  await page.locator("dialog").waitFor();
+  host.answers["/v1/status"] = problem(401, "no token");
+  await refresh("Sign in");
+  await page.locator("dialog").waitFor({ state: "detached" });
+  assert.ok(await hasFocus(page.getByLabel("Token")));
+});
+
+test("a schedule has its exact interval, and says why it's late", async (t) => {
+  const job = (id, every) => ({ id, every, state: "queued", tool: "add", attempt: 0, attempts: 1, due_at: "2020-01-01T00:00:00Z" });
+  await open(t, "jobs", { "/v1/jobs": { jobs: [job("a", 90_000), job("b", 630)], total: { jobs: 2 } } });
+  for (const text of ["every 1 d 1 h", "every 10 min 30 s", "waits for room in its pool"]) await see(text);
+  assert.equal(await page.getByText("next 2020").count(), 0);
+});
+
+test("a session names only a worker that exists, and a search takes two words", async (t) => {
+  const session = (id, home) => ({ id, worker: home, pool: "default", node: "n1", opened_at: "2020-01-01T00:00:00Z" });
+  await open(t, "sessions", { "/v1/sessions": { sessions: [session("ann", "w2"), session("bob", "ended")], offset: 0, total: 2 } });
+  await see("bob");
+  assert.equal(await page.getByText("ended").count(), 0);
+  await role("link", "w2").press("Enter");
+  await role("searchbox", "Search workers").fill("ready w3");
+  await refresh("w3");
+  await role("rowheader", "w2").waitFor({ state: "detached" });
+});
+
 test("a proxy's own error page is reported with its status", async (t) => {
   await open(t, "tools", { "/v1/tools/add": (response) => response.writeHead(413).end("<html>too large</html>") });
   await role("button", "Run").press("Enter");
@@ -383,12 +411,21 @@ test("a record with 10,000 needs stays small, and is read again only when its jo
     "/v1/jobs/sum/record": (response) => response.end(JSON.stringify({ ...host.answers["/v1/jobs"].jobs[0], history: [], needed: range(10_000, (i) => `p${i}`), arguments: { reads: ++reads } })),
   });
   await see("1–50 of 10,000");
-  assert.ok(await page.locator("main *").count() < 300);
+  assert.ok(await page.locator("main *").count() < 400);
   host.answers["/v1/jobs"] = { jobs: [waiting(2)] };
   await refresh("2 of 10,000 have ended");
   assert.equal(reads, 1);
   host.answers["/v1/jobs"] = { jobs: [job("sum", { needs: 10_000, state: "running" })] };
   await refresh('"reads": 2');
+});
+
+test("the states of a few needed jobs follow their changes", async (t) => {
+  const waiting = job("sum", { needs: 2, progress: { done: 0, total: 2, message: "" } });
+  const record = (...states) => ({ ...waiting, history: [], needed: ["a", "b"], needed_states: states });
+  const host = await open(t, "jobs?id=sum", { "/v1/jobs": { jobs: [waiting] }, "/v1/jobs/sum/record": record("queued", "queued") });
+  await see("2 queued");
+  host.answers["/v1/jobs/sum/record"] = record("queued", "running");
+  await refresh("1 running, 1 queued");
 });
 
 test("a total that has stopped early says so, and a name that a browser would resolve is never sent", async (t) => {

@@ -187,6 +187,72 @@ test("a schedule has its last runs, and each run its own lines", async () => {
   assert.equal(await page.getByRole("button", { name: /^Cancel/ }).count(), 0);
 });
 
+test("a record has a long error whole, and only its own printed lines", async () => {
+  const other = { Authorization: `Bearer ${process.env.OTHER_TOKEN}` };
+  await ask("jobs", JSON.stringify({ tool: "reject", id: "inv-47", arguments: { tag: "theirs" } }), other);
+  await ask("jobs/inv-47", undefined, { ...other, Prefer: "wait=50" });
+  await submit({ tool: "reject", id: "inv-47", arguments: { tag: "ours" }, session: "cay" });
+  await end("inv-47");
+  assert.ok((await ask("jobs/inv-47/retry", "{}")).ok);
+  await end("inv-47");
+  await open({ id: "shop/inv-47" });
+  await see("1 of 1 since the last retry, and 1 before");
+  assert.match(await section("Attempts").locator("code").first().innerText(), /(row ){320}the cause$/);
+  assert.equal(await section("Attempts").getByRole("link", { name: /^default-/ }).count(), 2);
+  await press("link", "Log lines");
+  await page.getByText("printed by shop ours").nth(1).waitFor();
+  assert.equal(await page.getByText("theirs").count(), 0);
+});
+
+test("an operator finds jobs by the names that their callers use", async () => {
+  await open({ prefix: "inv-47" });
+  await heading("2 jobs");
+  assert.equal(await page.getByRole("button", { name: /^(Retry|Cancel) all/ }).count(), 0);
+  await open({ session: "cay" });
+  await heading("1 job");
+  await row("shop/inv-47").waitFor();
+});
+
+test("a record has the state of each job that it needs", async () => {
+  for (const id of ["p1", "p2"]) await submit({ tool: "reject", id, arguments: { tag: id } });
+  for (const id of ["p3", "p4"]) await submit({ tool: "nothing", id });
+  await submit({ tool: "nothing", id: "whole", needs: ["p3", "p1", "p4", "p2"] });
+  await Promise.all(["p1", "p2", "p3", "p4"].map(end));
+  await open({ id: "shop/whole" });
+  await see("2 failed, 2 done");
+  assert.match(await row("shop/p2").innerText(), /failed/);
+  assert.equal(await page.locator("progress").count(), 0);
+});
+
+test("a retried run has its own lines, and not those of other runs", async () => {
+  await submit({ tool: "reject", id: "often", every: "1s", arguments: { tag: "often" } });
+  await open({ id: "shop/often" });
+  const runs = section("Last runs").getByRole("link", { name: /^shop\/often@/ });
+  await runs.nth(2).waitFor();
+  const id = await runs.last().innerText();
+  const own = id.slice("shop/".length);
+  await fetch(`${origin}/v1/jobs/often`, { method: "DELETE", headers: { Authorization: `Bearer ${process.env.TOKEN}` } });
+  assert.ok((await ask(`jobs/${encodeURIComponent(own)}/retry`, "{}")).ok);
+  await end(own);
+  await open({ id });
+  await see("and 1 before");
+  await press("link", "Log lines");
+  await page.getByText("printed by shop often").nth(1).waitFor();
+  assert.equal(await page.getByText("printed by shop often").count(), 2);
+});
+
+test("a session has its last use and the size of its state, and its end names its jobs", async () => {
+  for (const session of ["dee", "dee-2", "dee-3"]) assert.ok((await ask("tools/remember", "{}", { "Snakepit-Session": session })).ok);
+  await page.goto(`${origin}/#sessions?search=dee+shop`);
+  await heading("3 found");
+  for (const id of ["dee", "dee-2", "dee-3"]) await row(`shop/${id}`).filter({ hasText: /(s|min) ago\s*2 KiB/ }).waitFor();
+  await checkAtBothWidths("sessions");
+  await press("button", "End shop/dee");
+  await see("jobs and its schedules are cancelled");
+  await press("button", "Go back");
+  await open({ id: "schedule:default:reindex" });
+});
+
 test("a caller reads its own record, without what is for operators", async () => {
   await press("button", "Sign out");
   await page.getByLabel("Token").fill(process.env.TOKEN);

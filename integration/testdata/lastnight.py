@@ -4,7 +4,7 @@ import logging
 import time
 from pathlib import Path
 
-from snakepit import Context, tool
+from snakepit import Context, errors, tool
 
 log = logging.getLogger("lastnight")
 
@@ -33,6 +33,17 @@ def lookup(early: bool) -> int:
     if early:
         return prices["tea"] + 1
     return prices["tea"] + 2
+
+
+@tool
+def reject(ctx: Context, tag: str) -> None:
+    print("printed by", ctx.caller.name, tag)  # noqa: T201  the page shows it
+    raise errors.InvalidArgumentsError("row " * 320 + "the cause")
+
+
+@tool
+def remember(ctx: Context) -> None:
+    ctx.session.state["note"] = "x" * 2048
 
 
 @tool(cron="0 3 1 1 *", zone="Asia/Tokyo")

@@ -137,6 +137,8 @@ type Filter struct {
 	Tool           string
 	Prefix         string // of the id
 	Since, Until   int64  // the job has ended or is due in between
+	// RelativePrefix and RelativeSession are Prefix and Session as they follow the name of a job's owner and a slash.
+	RelativePrefix, RelativeSession string
 	// Spares says which jobs CancelAll and RetryAll leave as they are; nil: none.
 	Spares func(jobwire.Job) bool
 }

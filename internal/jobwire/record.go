@@ -10,6 +10,10 @@ type Record struct {
 	Result   []byte    `json:"result,omitempty"` // empty: it has none, or the reader may not have it
 	Attempts []Attempt `json:"attempts"`         // the last 100 that have ended, the oldest first
 	Needs    []string  `json:"needs,omitempty"`  // the ids of those that are still stored
+	// NeedStates has the state of each job in Needs.
+	NeedStates []State `json:"need_states,omitempty"`
+	// Call is the id of the call that its present or next attempt makes.
+	Call string `json:"call,omitempty"`
 }
 
 // Attempt is one run of a job's tool that has ended.
@@ -18,8 +22,9 @@ type Attempt struct {
 	Ended     int64    `json:"ended_us"`
 	Node      string   `json:"node,omitempty"`
 	Worker    string   `json:"worker,omitempty"`
+	Call      string   `json:"call,omitempty"` // the id of its call; empty if version 1.2 has stored the attempt
 	Error     *Failure `json:"error,omitempty"`
-	Traceback string   `json:"traceback,omitempty"` // its end; only for operators
+	Traceback string   `json:"traceback,omitempty"` // a long one lacks its middle; only for operators
 }
 
 // Needed is the outcome of a job that another one needs.

@@ -41,7 +41,7 @@ type ProgressView struct {
 // FailureView is the [Failure] of a [View].
 type FailureView struct {
 	Reason  string `json:"reason" doc:"the error's reason"`
-	Message string `json:"message" doc:"the beginning of its message; the job's result has all of the error"`
+	Message string `json:"message" doc:"its message, of which a list has only the beginning; the job's result has all of the error"`
 }
 
 // View returns the job's form for JSON.
@@ -69,10 +69,12 @@ func (f *Failure) view() *FailureView {
 type RecordView struct {
 	View
 
-	Arguments json.RawMessage `json:"arguments,omitempty" doc:"its arguments, if the reader may have them"`
-	Result    json.RawMessage `json:"result,omitempty" doc:"its result, if it has one that the reader may have"`
-	History   []AttemptView   `json:"history" doc:"its last 100 attempts that have ended, the oldest first"`
-	Needed    []string        `json:"needed,omitempty" doc:"the ids of the jobs that it needs"`
+	Arguments    json.RawMessage `json:"arguments,omitempty" doc:"its arguments, if the reader may have them"`
+	Result       json.RawMessage `json:"result,omitempty" doc:"its result, if it has one that the reader may have"`
+	History      []AttemptView   `json:"history" doc:"its last 100 attempts that have ended, the oldest first"`
+	Needed       []string        `json:"needed,omitempty" doc:"the ids of the jobs that it needs"`
+	NeededStates []State         `json:"needed_states,omitempty" doc:"the states of those jobs, in the same order"`
+	Call         string          `json:"call,omitempty" doc:"the call id of its present or next attempt, as in the tool's log lines"`
 }
 
 // AttemptView is an [Attempt] of a [RecordView].
@@ -81,8 +83,9 @@ type AttemptView struct {
 	Ended     time.Time    `json:"ended_at" doc:"when the attempt ended"`
 	Node      string       `json:"node,omitempty" doc:"the node that ran it"`
 	Worker    string       `json:"worker,omitempty" doc:"the worker that ran it"`
+	Call      string       `json:"call,omitempty" doc:"its call id, as in the tool's log lines"`
 	Error     *FailureView `json:"error,omitempty" doc:"its error"`
-	Traceback string       `json:"traceback,omitempty" doc:"the end of the error's traceback; only for operators"`
+	Traceback string       `json:"traceback,omitempty" doc:"the error's traceback, of which a long one lacks its middle; only for operators"`
 }
 
 // View returns the record's form for JSON. A value that toJSON can't convert becomes a text that says why.
@@ -98,8 +101,9 @@ func (r Record) View(toJSON func([]byte) (json.RawMessage, error)) RecordView {
 		return text
 	}
 	v := RecordView{View: r.Job.View(), Arguments: convert(r.Args), Result: convert(r.Result), History: []AttemptView{}, Needed: r.Needs}
+	v.NeededStates, v.Call = r.NeedStates, r.Call
 	for _, a := range r.Attempts {
-		v.History = append(v.History, AttemptView{Time(a.Began).UTC(), Time(a.Ended).UTC(), a.Node, a.Worker, a.Error.view(), a.Traceback})
+		v.History = append(v.History, AttemptView{Time(a.Began).UTC(), Time(a.Ended).UTC(), a.Node, a.Worker, a.Call, a.Error.view(), a.Traceback})
 	}
 	return v
 }

@@ -70,6 +70,9 @@ type Request struct {
 
 	After string `json:"after,omitempty"` // the last page's Next
 	Limit int    `json:"limit,omitempty"` // zero: 100; at most 1000
+	// IsRelative has an operator's List read Prefix and Session as each job's own caller names them, without the caller's prefix.
+	// No index serves such a filter.
+	IsRelative bool `json:"relative,omitempty"`
 	// WithTotal has List count the jobs of all pages.
 	WithTotal bool `json:"with_total,omitempty"`
 

@@ -3,12 +3,14 @@ package replicated
 import (
 	"slices"
 	"strings"
+
+	"github.com/snakepit-go/snakepit/internal/names"
 )
 
 // SessionQuery describes a page. Its zero value asks for all sessions.
 type SessionQuery struct {
 	Pool   string // empty: all pools
-	Search string // a part of the id, in upper or lower case
+	Search string // words that all occur in the id, in upper or lower case
 	After  string // the last id of the page before
 	Limit  int    // zero: no limit
 }
@@ -21,11 +23,10 @@ type SessionCounts struct {
 
 // SelectPage returns the page's rows, sorted by id. The given rows may be in any order.
 func SelectPage[Row any](rows []Row, q SessionQuery, describe func(Row) (id, pool string)) (page []Row, n SessionCounts) {
-	search := strings.ToLower(q.Search)
 	var last string // the page ends here or earlier; empty: that isn't known yet
 	for _, row := range rows {
 		id, pool := describe(row)
-		if (q.Pool != "" && pool != q.Pool) || (search != "" && !strings.Contains(strings.ToLower(id), search)) {
+		if (q.Pool != "" && pool != q.Pool) || !names.HasWords(q.Search, id) {
 			continue
 		}
 		n.Total++

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,7 +48,7 @@ func printRecord(w io.Writer, j jobwire.RecordView, now time.Time) error {
 		{"error", failureText(j.Error)},
 	}
 	for _, row := range [][2]string{
-		{"run of", j.RunOf}, {"needs", strings.Join(j.Needed, " ")}, {"blocked by", j.BlockedBy}, {"arguments", string(j.Arguments)}, {"result", string(j.Result)},
+		{"run of", j.RunOf}, {"needs", neededText(j)}, {"blocked by", j.BlockedBy}, {"arguments", string(j.Arguments)}, {"result", string(j.Result)},
 	} {
 		if row[1] != "" {
 			rows = append(rows, []string{row[0], names.Line(row[1], maxShownOfRecord)})
@@ -62,6 +63,17 @@ func printRecord(w io.Writer, j jobwire.RecordView, now time.Time) error {
 		}
 	}
 	return nil
+}
+
+// neededText marks the needed jobs that have failed or were cancelled.
+func neededText(j jobwire.RecordView) string {
+	parts := slices.Clone(j.Needed)
+	for i, state := range j.NeededStates[:min(len(j.NeededStates), len(parts))] {
+		if state == jobwire.Failed || state == jobwire.Cancelled {
+			parts[i] += " (" + string(state) + ")"
+		}
+	}
+	return strings.Join(parts, " ")
 }
 
 func attemptText(a jobwire.AttemptView) string {

@@ -18,6 +18,8 @@ import (
 const (
 	keptAttempts, keptRuns = 100, 100
 	maxTraceback           = 16 << 10
+	// maxAttemptError bounds the message of an attempt's error. The job's own row has only its beginning.
+	maxAttemptError = 8 << 10
 	// maxStem leaves an id room for a suffix.
 	maxStem = names.MaxID - 32
 )
@@ -27,10 +29,10 @@ func (c *change) attemptOf(j job, o jobstore.Outcome) jobwire.Attempt {
 	if j.Lost > longAgo {
 		began = j.Lost
 	}
-	a := jobwire.Attempt{Began: cmp.Or(began, c.now), Ended: c.now, Node: o.Node, Worker: o.Worker, Error: failureOf(o.Err)}
+	a := jobwire.Attempt{Began: cmp.Or(began, c.now), Ended: c.now, Node: o.Node, Worker: o.Worker, Call: j.attemptName()}
+	a.Error = failureWithin(o.Err, func(text string) string { return names.Abridge(text, maxAttemptError) })
 	if e := errdefs.Of(o.Err); e != nil && e.Exception != nil {
-		text := e.Exception.Traceback
-		a.Traceback = strings.ToValidUTF8(text[max(len(text)-maxTraceback, 0):], "")
+		a.Traceback = names.Abridge(e.Exception.Traceback, maxTraceback)
 	}
 	return a
 }
@@ -42,7 +44,7 @@ func (c *change) withFailedAttempt(j job, a jobwire.Attempt) job {
 	if j.Serial >= keptAttempts {
 		c.afterRows("DELETE FROM snakepit.attempt WHERE seq = ? AND serial <= ?", j.seq, j.Serial-keptAttempts)
 	}
-	j.HistorySize, j.Success = min(j.HistorySize+int64(len(encoded)), keptAttempts*maxTraceback), jobwire.Attempt{}
+	j.HistorySize, j.Success = min(j.HistorySize+int64(len(encoded)), keptAttempts*(maxTraceback+2*maxAttemptError)), jobwire.Attempt{}
 	return j
 }
 
@@ -111,7 +113,7 @@ func (s *store) Read(ctx context.Context, id string) (jobwire.Record, error) {
 	if err != nil {
 		return jobwire.Record{}, err
 	}
-	r := jobwire.Record{Job: j.describe(), Attempts: []jobwire.Attempt{}}
+	r := jobwire.Record{Job: j.describe(), Attempts: []jobwire.Attempt{}, Call: j.attemptName()}
 	if outcome != nil {
 		r.Result, _ = decodeOutcome(outcome) // The attempts have the error.
 	}
@@ -126,15 +128,17 @@ func (s *store) Read(ctx context.Context, id string) (jobwire.Record, error) {
 		return err
 	}
 	addNeed := func(row Row) error {
-		r.Needs = append(r.Needs, "")
-		return row.Scan(&r.Needs[len(r.Needs)-1])
+		var needed job
+		err := row.Scan(&needed.id, &needed.state)
+		r.Needs, r.NeedStates = append(r.Needs, needed.id), append(r.NeedStates, needed.describe().State)
+		return err
 	}
 	err = s.read(ctx, func(ctx context.Context, db statements) (err error) {
 		r.Args, err = db.readCall(ctx, "seq = ?", j.seq)
 		return cmp.Or(
 			err,
 			db.each(ctx, addAttempt, "SELECT record FROM snakepit.attempt WHERE seq = ? ORDER BY serial", j.seq),
-			db.each(ctx, addNeed, "SELECT id FROM snakepit.need n JOIN snakepit.job j ON j.seq = n.needed WHERE n.seq = ? AND id IS NOT NULL ORDER BY needed", j.seq),
+			db.each(ctx, addNeed, "SELECT id, state FROM snakepit.need n JOIN snakepit.job j ON j.seq = n.needed WHERE n.seq = ? AND id IS NOT NULL ORDER BY needed", j.seq),
 		)
 	})
 	if err == nil && r.Args == nil {
@@ -143,5 +147,19 @@ func (s *store) Read(ctx context.Context, id string) (jobwire.Record, error) {
 	if j.Success.Ended != 0 {
 		r.Attempts = append(r.Attempts, j.Success)
 	}
+	r.Job.Error = wholeError(r)
 	return r, err
+}
+
+// wholeError returns a job's error with the longer text that its last attempt has kept.
+func wholeError(r jobwire.Record) *jobwire.Failure {
+	short := r.Job.Error
+	if short == nil || len(r.Attempts) == 0 {
+		return short
+	}
+	last := r.Attempts[len(r.Attempts)-1].Error
+	if last == nil || last.Reason != short.Reason || shorten(last.Message) != short.Message {
+		return short
+	}
+	return last
 }

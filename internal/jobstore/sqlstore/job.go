@@ -202,13 +202,15 @@ func (j job) describe() jobwire.Job {
 func lineOfSession(session string) string { return "session " + session }
 func lineOfID(id string) string           { return "id " + id }
 
-func failureOf(err error) *jobwire.Failure {
+func failureOf(err error) *jobwire.Failure { return failureWithin(err, shorten) }
+
+func failureWithin(err error, cut func(string) string) *jobwire.Failure {
 	if err == nil {
 		return nil
 	}
 	e := errdefs.Of(err)
-	f := &jobwire.Failure{Reason: string(e.Reason), Message: shorten(e.Message)}
-	if public := shorten(e.PublicText()); public != f.PublicText() {
+	f := &jobwire.Failure{Reason: string(e.Reason), Message: cut(e.Message)}
+	if public := cut(e.PublicText()); public != f.PublicText() {
 		f.Public = public
 	}
 	return f

@@ -141,7 +141,8 @@ func statesOf(filter jobstore.Filter) (literals []string) {
 }
 
 func canMatch(filter jobstore.Filter) bool {
-	return isStorable(filter.Owner) && isStorable(filter.Session) && isStorable(filter.Tool) && isStorable(filter.Prefix)
+	return isStorable(filter.Owner) && isStorable(filter.Session) && isStorable(filter.Tool) && isStorable(filter.Prefix) &&
+		isStorable(filter.RelativePrefix) && isStorable(filter.RelativeSession)
 }
 
 // conditionOf is empty, or begins with AND. It lacks the state. afterColumn follows the name of each column of text but id.
@@ -155,6 +156,8 @@ func conditionOf(filter jobstore.Filter, afterColumn string) (condition string, 
 	add(filter.Prefix != "", ofPrefix, bounds...)
 	add(filter.Owner != "", "owner"+afterColumn+" = ? AND owner <> ''", filter.Owner)
 	add(filter.Session != "", "line"+afterColumn+" = ? AND line <> ''", lineOfSession(filter.Session))
+	add(filter.RelativePrefix != "", `substr(id, 1, length(owner || ?)) = owner || ?`, "/"+filter.RelativePrefix, "/"+filter.RelativePrefix)
+	add(filter.RelativeSession != "", "line = ? || owner || ?", lineOfSession(""), "/"+filter.RelativeSession)
 	add(filter.Tool != "", "tool"+afterColumn+" = ?", filter.Tool)
 	add(filter.Since != 0, "at >= ?", filter.Since)
 	add(filter.Until != 0, "at < ?", filter.Until)

@@ -27,6 +27,7 @@ func (c *change) finish(ran job, o jobstore.Outcome) {
 	case j.Stop != nil && (o.Verdict == jobstore.NotBegun || errdefs.ReasonOf(o.Err) == errdefs.Cancelled):
 		why := &errdefs.Error{Reason: errdefs.Reason(j.Stop.Reason), Message: j.Stop.Message, MayHaveRun: errdefs.MayHaveRun(o.Err)}
 		if o.Verdict != jobstore.NotBegun {
+			j.Attempt++
 			j = c.withFailedAttempt(j, c.attemptOf(j, o))
 		}
 		c.end(j, jobwire.Cancelled, nil, why)

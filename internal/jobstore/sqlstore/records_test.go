@@ -70,6 +70,32 @@ func recordHasEachAttempt(r *rig) {
 	}
 }
 
+func recordHasBothEndsOfLongTexts(r *rig) {
+	r.submit("a", jobwire.Submission{})
+	text, traceback := strings.Repeat("x", 1300)+"cause", "first"+strings.Repeat("x", 1<<15)+"last"
+	r.next("a").end <- jobstore.Outcome{Err: &errdefs.Error{Reason: errdefs.InvalidArguments, Message: text, Exception: &errdefs.Exception{Traceback: traceback}}}
+	r.await("a", jobwire.Failed)
+	got := r.record("a")
+	kept := got.Attempts[0].Traceback
+	if got.Job.Error.Message != text || !strings.HasPrefix(kept, "first") || !strings.HasSuffix(kept, "last") || len(kept) >= len(traceback) {
+		r.t.Errorf("%+v", got)
+	}
+}
+
+func cancelledAttemptCounts(r *rig) {
+	r.submit("a", jobwire.Submission{})
+	run := r.next("a")
+	if _, err := r.Cancel(r.t.Context(), "a"); err != nil {
+		r.t.Fatal(err)
+	}
+	<-run.Stop.Done()
+	run.end <- jobstore.Outcome{Verdict: jobstore.Rejected, Err: errdefs.New(errdefs.Cancelled, "stopped")}
+	r.await("a", jobwire.Cancelled)
+	if got := r.record("a"); got.Job.Attempt != 1 || len(got.Attempts) != 1 || got.Attempts[0].Call != run.Job.Run {
+		r.t.Errorf("%+v", got)
+	}
+}
+
 func failedRunIsRetriedBesideItsSchedule(r *rig) {
 	nightly := jobwire.Submission{Every: time.Hour.Microseconds(), Replace: true}
 	r.submit("nightly", nightly)

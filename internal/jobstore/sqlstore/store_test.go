@@ -56,6 +56,8 @@ func rules() map[string]func(*rig) {
 		"a result with forms raises the format":   resultWithFormsRaisesTheFormat,
 		"a later format is left alone":            laterFormatIsLeftAlone,
 		"a record has each attempt":               recordHasEachAttempt,
+		"a cancelled attempt counts":              cancelledAttemptCounts,
+		"a record has both ends of long texts":    recordHasBothEndsOfLongTexts,
 		"a total agrees with the list":            totalAgreesWithTheList,
 		"a failed run is retried by itself":       failedRunIsRetriedBesideItsSchedule,
 		"retried runs don't overlap":              retriedRunsDoNotOverlap,

@@ -2812,7 +2812,12 @@ type SessionStatus struct {
 	// Its memory; unset when it has never used that.
 	Memory *SessionMemoryStatus `protobuf:"bytes,9,opt,name=memory,proto3,oneof" json:"memory,omitempty"`
 	// It has lost what its hooks keep, and nobody has accepted that loss yet.
-	HookDataLost  bool `protobuf:"varint,10,opt,name=hook_data_lost,json=hookDataLost,proto3" json:"hook_data_lost,omitempty"`
+	HookDataLost bool `protobuf:"varint,10,opt,name=hook_data_lost,json=hookDataLost,proto3" json:"hook_data_lost,omitempty"`
+	// When it was used last; now, while a call runs. For another node's session it's set only in a list
+	// with a limit, and only if that node answers.
+	UsedAt *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=used_at,json=usedAt,proto3" json:"used_at,omitempty"`
+	// The size of its state's keys and values, in bytes.
+	StateBytes    uint64 `protobuf:"varint,12,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2915,6 +2920,20 @@ func (x *SessionStatus) GetHookDataLost() bool {
 		return x.HookDataLost
 	}
 	return false
+}
+
+func (x *SessionStatus) GetUsedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.UsedAt
+	}
+	return nil
+}
+
+func (x *SessionStatus) GetStateBytes() uint64 {
+	if x != nil {
+		return x.StateBytes
+	}
+	return 0
 }
 
 // SessionMemoryStatus is how a session's memory is.
@@ -4919,7 +4938,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x05total\x18\x02 \x01(\rH\x00R\x05total\x88\x01\x01\x12\x1b\n" +
 	"\x06offset\x18\x03 \x01(\rH\x01R\x06offset\x88\x01\x01B\b\n" +
 	"\x06_totalB\t\n" +
-	"\a_offset\"\xed\x02\n" +
+	"\a_offset\"\xc3\x03\n" +
 	"\rSessionStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
@@ -4932,7 +4951,10 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x04away\x18\b \x01(\bR\x04away\x12=\n" +
 	"\x06memory\x18\t \x01(\v2 .snakepit.v1.SessionMemoryStatusH\x00R\x06memory\x88\x01\x01\x12$\n" +
 	"\x0ehook_data_lost\x18\n" +
-	" \x01(\bR\fhookDataLostB\t\n" +
+	" \x01(\bR\fhookDataLost\x123\n" +
+	"\aused_at\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x06usedAt\x12\x1f\n" +
+	"\vstate_bytes\x18\f \x01(\x04R\n" +
+	"stateBytesB\t\n" +
 	"\a_memory\"\xda\x02\n" +
 	"\x13SessionMemoryStatus\x12\x12\n" +
 	"\x04size\x18\x01 \x01(\x04R\x04size\x12?\n" +
@@ -5200,64 +5222,65 @@ var file_snakepit_v1_host_proto_depIdxs = []int32{
 	72, // 33: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
 	72, // 34: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
 	30, // 35: snakepit.v1.SessionStatus.memory:type_name -> snakepit.v1.SessionMemoryStatus
-	72, // 36: snakepit.v1.SessionMemoryStatus.checkpoint_at:type_name -> google.protobuf.Timestamp
-	29, // 37: snakepit.v1.GetSessionResponse.status:type_name -> snakepit.v1.SessionStatus
-	33, // 38: snakepit.v1.GetSessionResponse.use:type_name -> snakepit.v1.SessionUse
-	34, // 39: snakepit.v1.GetSessionResponse.state:type_name -> snakepit.v1.SessionValue
-	72, // 40: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
-	72, // 41: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
-	53, // 42: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
-	71, // 43: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
-	67, // 44: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	68, // 45: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	60, // 46: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
-	1,  // 47: snakepit.v1.Host.Call:input_type -> snakepit.v1.HostCallRequest
-	3,  // 48: snakepit.v1.Host.Stream:input_type -> snakepit.v1.HostStreamRequest
-	6,  // 49: snakepit.v1.Host.Serve:input_type -> snakepit.v1.ServeRequest
-	12, // 50: snakepit.v1.Host.Ping:input_type -> snakepit.v1.HostPingRequest
-	14, // 51: snakepit.v1.Host.Status:input_type -> snakepit.v1.StatusRequest
-	21, // 52: snakepit.v1.Host.ListTools:input_type -> snakepit.v1.ListToolsRequest
-	24, // 53: snakepit.v1.Host.ListWorkers:input_type -> snakepit.v1.ListWorkersRequest
-	27, // 54: snakepit.v1.Host.ListSessions:input_type -> snakepit.v1.ListSessionsRequest
-	31, // 55: snakepit.v1.Host.GetSession:input_type -> snakepit.v1.GetSessionRequest
-	35, // 56: snakepit.v1.Host.CloseSession:input_type -> snakepit.v1.CloseSessionRequest
-	37, // 57: snakepit.v1.Host.CloseIdleSession:input_type -> snakepit.v1.CloseIdleSessionRequest
-	39, // 58: snakepit.v1.Host.AcceptSessionLoss:input_type -> snakepit.v1.AcceptSessionLossRequest
-	41, // 59: snakepit.v1.Host.CopySession:input_type -> snakepit.v1.CopySessionRequest
-	43, // 60: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
-	51, // 61: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
-	54, // 62: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
-	56, // 63: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
-	58, // 64: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
-	45, // 65: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
-	47, // 66: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
-	49, // 67: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
-	2,  // 68: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
-	5,  // 69: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
-	9,  // 70: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
-	13, // 71: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
-	15, // 72: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
-	22, // 73: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
-	25, // 74: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
-	28, // 75: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
-	32, // 76: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
-	36, // 77: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
-	38, // 78: snakepit.v1.Host.CloseIdleSession:output_type -> snakepit.v1.CloseIdleSessionResponse
-	40, // 79: snakepit.v1.Host.AcceptSessionLoss:output_type -> snakepit.v1.AcceptSessionLossResponse
-	42, // 80: snakepit.v1.Host.CopySession:output_type -> snakepit.v1.CopySessionResponse
-	44, // 81: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
-	52, // 82: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
-	55, // 83: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
-	57, // 84: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
-	59, // 85: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
-	46, // 86: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
-	48, // 87: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
-	50, // 88: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
-	68, // [68:89] is the sub-list for method output_type
-	47, // [47:68] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	72, // 36: snakepit.v1.SessionStatus.used_at:type_name -> google.protobuf.Timestamp
+	72, // 37: snakepit.v1.SessionMemoryStatus.checkpoint_at:type_name -> google.protobuf.Timestamp
+	29, // 38: snakepit.v1.GetSessionResponse.status:type_name -> snakepit.v1.SessionStatus
+	33, // 39: snakepit.v1.GetSessionResponse.use:type_name -> snakepit.v1.SessionUse
+	34, // 40: snakepit.v1.GetSessionResponse.state:type_name -> snakepit.v1.SessionValue
+	72, // 41: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
+	72, // 42: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
+	53, // 43: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
+	71, // 44: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
+	67, // 45: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	68, // 46: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	60, // 47: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
+	1,  // 48: snakepit.v1.Host.Call:input_type -> snakepit.v1.HostCallRequest
+	3,  // 49: snakepit.v1.Host.Stream:input_type -> snakepit.v1.HostStreamRequest
+	6,  // 50: snakepit.v1.Host.Serve:input_type -> snakepit.v1.ServeRequest
+	12, // 51: snakepit.v1.Host.Ping:input_type -> snakepit.v1.HostPingRequest
+	14, // 52: snakepit.v1.Host.Status:input_type -> snakepit.v1.StatusRequest
+	21, // 53: snakepit.v1.Host.ListTools:input_type -> snakepit.v1.ListToolsRequest
+	24, // 54: snakepit.v1.Host.ListWorkers:input_type -> snakepit.v1.ListWorkersRequest
+	27, // 55: snakepit.v1.Host.ListSessions:input_type -> snakepit.v1.ListSessionsRequest
+	31, // 56: snakepit.v1.Host.GetSession:input_type -> snakepit.v1.GetSessionRequest
+	35, // 57: snakepit.v1.Host.CloseSession:input_type -> snakepit.v1.CloseSessionRequest
+	37, // 58: snakepit.v1.Host.CloseIdleSession:input_type -> snakepit.v1.CloseIdleSessionRequest
+	39, // 59: snakepit.v1.Host.AcceptSessionLoss:input_type -> snakepit.v1.AcceptSessionLossRequest
+	41, // 60: snakepit.v1.Host.CopySession:input_type -> snakepit.v1.CopySessionRequest
+	43, // 61: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
+	51, // 62: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
+	54, // 63: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
+	56, // 64: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
+	58, // 65: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
+	45, // 66: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
+	47, // 67: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
+	49, // 68: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
+	2,  // 69: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
+	5,  // 70: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
+	9,  // 71: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
+	13, // 72: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
+	15, // 73: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
+	22, // 74: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
+	25, // 75: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
+	28, // 76: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
+	32, // 77: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
+	36, // 78: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
+	38, // 79: snakepit.v1.Host.CloseIdleSession:output_type -> snakepit.v1.CloseIdleSessionResponse
+	40, // 80: snakepit.v1.Host.AcceptSessionLoss:output_type -> snakepit.v1.AcceptSessionLossResponse
+	42, // 81: snakepit.v1.Host.CopySession:output_type -> snakepit.v1.CopySessionResponse
+	44, // 82: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
+	52, // 83: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
+	55, // 84: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
+	57, // 85: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
+	59, // 86: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
+	46, // 87: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
+	48, // 88: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
+	50, // 89: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
+	69, // [69:90] is the sub-list for method output_type
+	48, // [48:69] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_host_proto_init() }

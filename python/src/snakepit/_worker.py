@@ -37,10 +37,10 @@ from snakepit._process.reporter import Reporter
 from snakepit._process.service import WorkerService
 from snakepit._sessions import ownmodules
 from snakepit._sessions.folder import own_folder
-from snakepit._telemetry import log
+from snakepit._telemetry import log, printed
 from snakepit._tools import adapterargs
 from snakepit._tools.toolloop import ToolLoop
-from snakepit.plugin import Handshake, Plugin, PluginError
+from snakepit.plugin import Handshake, Plugin, PluginError, _stdout
 from snakepit.plugin._shutdown import ignore_interrupts
 
 if TYPE_CHECKING:
@@ -197,6 +197,7 @@ class _Worker:
     def run(self, target: str, find: Callable[[], object]) -> NoReturn:
         log.install(_target.package(target), context.log_fields)
         logs.install()
+        _stdout.rewrite_with(printed.JobLines(context.log_fields))
         debugger = os.environ.get("SNAKEPIT_WORKER_DEBUGGER")
         editor = import_module("snakepit._process.debugger").install(debugger) if debugger else None
         self._running.on_shutdown(self._shut_down)

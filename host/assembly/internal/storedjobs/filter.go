@@ -31,6 +31,9 @@ func (l *Layer) filterOf(ctx context.Context, r request) (jobstore.Store, jobsto
 	if r.Prefix != "" {
 		filter.Prefix = r.id(r.Prefix)
 	}
+	if r.IsRelative && r.Op == jobwire.List && r.isOperator() {
+		filter.Prefix, filter.Session, filter.RelativePrefix, filter.RelativeSession = "", "", r.Prefix, r.Session
+	}
 	return store, filter, nil
 }
 

@@ -29,6 +29,7 @@ func (l *Layer) record(ctx context.Context, r request) (jobwire.Record, error) {
 		attempt, asThen := &record.Attempts[i], record.Job
 		asThen.Error = attempt.Error
 		attempt.Error = l.failureFor(r.identity, asThen)
+		attempt.Call = callOfAttempt(attempt.Call)
 		if getsOnlyPublicTexts(r.identity) {
 			attempt.Traceback = ""
 		}
@@ -36,8 +37,16 @@ func (l *Layer) record(ctx context.Context, r request) (jobwire.Record, error) {
 	for i, id := range record.Needs {
 		record.Needs[i] = r.known(id)
 	}
-	record.Job = l.view(r.caller, record.Job)
+	record.Job, record.Call = l.view(r.caller, record.Job), callOfAttempt(record.Call)
 	return record, err
+}
+
+// callOfAttempt turns the store's name of an attempt into the id that its call has. It leaves an unknown name empty.
+func callOfAttempt(name string) string {
+	if name == "" {
+		return ""
+	}
+	return jobs.RunID(name)
 }
 
 // needed answers jobwire.ReadNeeded. A call that is no job's needs nothing.

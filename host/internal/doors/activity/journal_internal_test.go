@@ -43,6 +43,9 @@ func TestASearchCanAskForAFieldsWholeValue(t *testing.T) {
 	if got := newest(j.recentLines(), &snakepitv1.ActivityReadRequest{Search: "job=a "}); len(got) != 2 || got[0].GetMessage() != "last" {
 		t.Errorf("the search finds %v", got)
 	}
+	if got := newest(j.recentLines(), &snakepitv1.ActivityReadRequest{Search: "tool=t FIRST"}); len(got) != 1 {
+		t.Errorf("a search for two words finds %v", got)
+	}
 }
 
 func TestALineBelongsToItsWorkersPoolWhateverItsFieldsSay(t *testing.T) {

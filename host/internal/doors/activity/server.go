@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/internal/calllog"
 	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/internal/stacks"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -116,16 +117,21 @@ func toolsOf(engine *host.Host, req *snakepitv1.ActivityReadRequest) (all []*sna
 	return all
 }
 
-// newest returns the last entries that fit the request's pools and search, newest first. Each field of a line
-// ends with a space, so that a search for "job=a " doesn't find job=ab.
+// newest returns the last entries that fit the request's pools and search, newest first.
 func newest(all []*entry, req *snakepitv1.ActivityReadRequest) (found []*snakepitv1.ActivityEntry) {
-	search := strings.ToLower(req.GetSearch())
-	fits := func(text string) bool { return strings.Contains(strings.ToLower(text), search) }
 	for _, e := range slices.Backward(all) {
-		texts := []string{e.Pool, e.Worker, e.message, e.detail + " "}
-		if len(found) < maxEntries && allows(req.GetPools(), e.Pool) && slices.ContainsFunc(texts, fits) {
+		if len(found) < maxEntries && allows(req.GetPools(), e.Pool) && e.fits(req.GetSearch()) {
 			found = append(found, entryToWire(e))
 		}
 	}
 	return found
+}
+
+// fits reports whether a line has all words of a search. A search that ends with a space is one phrase instead. Each field
+// ends with a space too, so "job=a " doesn't find job=ab.
+func (e *entry) fits(search string) bool {
+	if strings.HasSuffix(search, " ") {
+		return strings.Contains(strings.ToLower(e.message+" "+e.detail+" "), strings.ToLower(search))
+	}
+	return names.HasWords(search, e.Pool, e.Worker, e.message, e.detail)
 }

@@ -73,8 +73,10 @@ func listRequestOf(query url.Values) (jobwire.Request, error) {
 	if state != "" && !slices.Contains(jobwire.StateNames(), state) {
 		return jobwire.Request{}, web.Refusal(http.StatusBadRequest, "state in the query must be one of %s", strings.Join(jobwire.StateNames(), ", "))
 	}
-	if query.Has("total") && !slices.Contains([]string{"true", "false"}, query.Get("total")) {
-		return jobwire.Request{}, web.Refusal(http.StatusBadRequest, "total in the query must be true or false")
+	for _, name := range []string{"total", "relative"} {
+		if query.Has(name) && !slices.Contains([]string{"true", "false"}, query.Get(name)) {
+			return jobwire.Request{}, web.Refusal(http.StatusBadRequest, "%s in the query must be true or false", name)
+		}
 	}
 	limit, err := numberIn(query, "limit")
 	since, sinceErr := timeIn(query, "since")
@@ -83,6 +85,7 @@ func listRequestOf(query url.Values) (jobwire.Request, error) {
 	return jobwire.Request{
 		Op: jobwire.List, State: jobwire.State(state), Session: text("session"), Caller: text("caller"), Tool: text("tool"), Prefix: text("prefix"),
 		Since: since, Until: until, After: text("after"), Limit: int(limit), WithTotal: query.Get("total") == "true",
+		IsRelative: query.Get("relative") == "true",
 	}, cmp.Or(err, sinceErr, untilErr)
 }
 

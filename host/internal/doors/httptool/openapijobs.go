@@ -64,6 +64,7 @@ func listJobs() object {
 			inQuery("after", "The last page's next.", object{"type": "string"}),
 			inQuery("limit", "The size of a page, which has at most 1000 jobs. The default is 100.", object{"type": "integer", "minimum": 0}),
 			inQuery("total", "Also count the jobs of all pages.", object{"type": "boolean"}),
+			inQuery("relative", "For operators: read prefix and session as each job's own caller names them.", object{"type": "boolean"}),
 		),
 		"responses": object{"200": object{"description": "A page.", "content": object{typeJSON: object{"schema": page}}}, "default": problemResponse()},
 	}
@@ -99,14 +100,16 @@ func changeJobs(name, summary string) object {
 func getRecord(id object) object {
 	text := object{"type": "string"}
 	attempt := object{"type": "object", "title": "SnakepitAttempt", "required": []string{"began_at", "ended_at"}, "properties": object{
-		"began_at": timeSchema("When a node took the job."), "ended_at": timeSchema("When the attempt ended."), "node": text, "worker": text,
+		"began_at": timeSchema("When a node took the job."), "ended_at": timeSchema("When the attempt ended."), "node": text, "worker": text, "call": text,
 		"error":     object{"type": "object", "properties": object{"reason": text, "message": text}},
-		"traceback": described("string", "Its end; for operators."),
+		"traceback": described("string", "A long one lacks its middle; for operators."),
 	}}
 	more := object{"type": "object", "required": []string{"history"}, "properties": object{
 		"arguments": object{"description": "The job's arguments, if the reader may have them."}, "result": object{"description": "Its result, if it has one that the reader may have."},
-		"history": object{"type": "array", "items": attempt, "description": "Its last 100 attempts that have ended, the oldest first."},
-		"needed":  idsSchema("The jobs that it needs."),
+		"history":       object{"type": "array", "items": attempt, "description": "Its last 100 attempts that have ended, the oldest first."},
+		"needed":        idsSchema("The jobs that it needs."),
+		"needed_states": object{"type": "array", "items": object{"type": "string"}, "description": "The states of those jobs, in the same order."},
+		"call":          object{"type": "string", "description": "The call id of its present or next attempt, as in the tool's log lines."},
 	}}
 	record := object{"title": "SnakepitRecord", "allOf": []object{refTo("SnakepitJob"), more}}
 	return object{

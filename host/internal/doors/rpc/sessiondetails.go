@@ -40,6 +40,7 @@ func sessionStatusOf(s host.SessionStatus) *snakepitv1.SessionStatus {
 	return &snakepitv1.SessionStatus{
 		Id: string(s.ID), Pool: s.Pool, Node: s.Node, Worker: string(s.Home), Epoch: s.Epoch,
 		ExpiresAt: stamp(s.ExpiresAt), OpenedAt: stamp(s.OpenedAt), Away: s.Away, Memory: sessionMemoryOf(s.Memory), HookDataLost: s.HookDataLost,
+		UsedAt: stamp(s.UsedAt), StateBytes: s.StateSize,
 	}
 }
 

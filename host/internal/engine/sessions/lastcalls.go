@@ -70,6 +70,15 @@ func (s *Entry) lastCallAt(now time.Time) time.Time {
 	return s.lastCallLocked()
 }
 
+// LastCallOf returns driver.SessionUse.UsedAt of a session, or the zero time if this node doesn't have the session.
+func (l *Lifecycle) LastCallOf(id driver.SessionID) time.Time {
+	s := l.Find(id)
+	if s == nil {
+		return time.Time{}
+	}
+	return s.lastCallAt(time.Now())
+}
+
 // lastCallLocked is lastCallAt for a session whose turn is free. The session's mutex is held.
 func (s *Entry) lastCallLocked() time.Time {
 	if s.earlier != nil && s.earlier.ownedAt.Equal(s.lastUse) {

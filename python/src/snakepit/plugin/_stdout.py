@@ -9,12 +9,14 @@ import sys
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from typing import TextIO
 
     from typing_extensions import Buffer
 
 _handshake_fd: int | None = None
 _claimed = False
+_rewrite: Callable[[bytes], bytes] | None = None
 
 
 def claim_stdout() -> None:
@@ -45,6 +47,12 @@ def claim_stdout() -> None:
     sys.__stdout__, sys.__stderr__ = sys.stdout, sys.stderr  # type: ignore[misc, assignment]
 
 
+def rewrite_with(rewrite: Callable[[bytes], bytes] | None) -> None:
+    """Passes what Python prints through a function, on the printing thread. None ends that."""
+    global _rewrite  # noqa: PLW0603  as above
+    _rewrite = rewrite
+
+
 def _tolerant(stream: TextIO | None, fd: int, name: str) -> TextIO:
     """Makes a stream that replaces a standard one and never fails."""
     if stream is not None:
@@ -67,14 +75,21 @@ class _TolerantFile(io.FileIO):
 
     def write(self, data: Buffer, /) -> int:  # type: ignore[explicit-override]  # no typing here
         try:
-            return super().write(data)
+            if _rewrite is None:
+                return super().write(data)
+            rest = memoryview(_rewrite(bytes(data)))
+            while rest:
+                written: int | None = super().write(rest)
+                if written is None:  # a tool has made the descriptor non-blocking, and it's full
+                    break
+                rest = rest[written:]
         except OSError as e:
             if e.errno == errno.EBADF:
                 raise  # the program has closed the descriptor itself
             if e.errno in {errno.EPIPE, errno.ECONNRESET}:
                 # Permanently: else processes that a tool starts would die of SIGPIPE.
                 _redirect_to_null(*(fd for fd in (1, 2) if _same(fd, self.fileno())))
-            return memoryview(data).nbytes
+        return memoryview(data).nbytes
 
 
 def _same(one: int, other: int) -> bool:

@@ -504,7 +504,7 @@ class ListSessionsResponse(_message.Message):
     def __init__(self, sessions: _Optional[_Iterable[_Union[SessionStatus, _Mapping]]] = ..., total: _Optional[int] = ..., offset: _Optional[int] = ...) -> None: ...
 
 class SessionStatus(_message.Message):
-    __slots__ = ("id", "pool", "node", "worker", "epoch", "expires_at", "opened_at", "away", "memory", "hook_data_lost")
+    __slots__ = ("id", "pool", "node", "worker", "epoch", "expires_at", "opened_at", "away", "memory", "hook_data_lost", "used_at", "state_bytes")
     ID_FIELD_NUMBER: _ClassVar[int]
     POOL_FIELD_NUMBER: _ClassVar[int]
     NODE_FIELD_NUMBER: _ClassVar[int]
@@ -515,6 +515,8 @@ class SessionStatus(_message.Message):
     AWAY_FIELD_NUMBER: _ClassVar[int]
     MEMORY_FIELD_NUMBER: _ClassVar[int]
     HOOK_DATA_LOST_FIELD_NUMBER: _ClassVar[int]
+    USED_AT_FIELD_NUMBER: _ClassVar[int]
+    STATE_BYTES_FIELD_NUMBER: _ClassVar[int]
     id: str
     pool: str
     node: str
@@ -525,7 +527,9 @@ class SessionStatus(_message.Message):
     away: bool
     memory: SessionMemoryStatus
     hook_data_lost: bool
-    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., node: _Optional[str] = ..., worker: _Optional[str] = ..., epoch: _Optional[int] = ..., expires_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., opened_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., away: bool = ..., memory: _Optional[_Union[SessionMemoryStatus, _Mapping]] = ..., hook_data_lost: bool = ...) -> None: ...
+    used_at: _timestamp_pb2.Timestamp
+    state_bytes: int
+    def __init__(self, id: _Optional[str] = ..., pool: _Optional[str] = ..., node: _Optional[str] = ..., worker: _Optional[str] = ..., epoch: _Optional[int] = ..., expires_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., opened_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., away: bool = ..., memory: _Optional[_Union[SessionMemoryStatus, _Mapping]] = ..., hook_data_lost: bool = ..., used_at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., state_bytes: _Optional[int] = ...) -> None: ...
 
 class SessionMemoryStatus(_message.Message):
     __slots__ = ("size", "checkpoint_at", "nodes", "asleep", "unpicklable_keys", "lost_calls", "may_have_lost_more", "checkpoints_fail", "unloadable")

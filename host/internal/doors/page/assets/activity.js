@@ -42,7 +42,7 @@ export async function logs() {
   const level = h("select", { "aria-label": "Level", onchange }, Object.entries(LEVELS).map(([value, text]) => h("option", { value }, text)));
   level.value = query.level ?? "";
   const title = query.job ? ["Of job ", jobLink(query.job), ", newest first"] : "Hosts and workers, newest first";
-  const empty = query.job ? "No node has such a line. A node keeps only its latest lines, until it restarts, and what a tool prints names no job." : "There is no such line.";
+  const empty = query.job ? "No node has such a line. A node keeps only its latest lines, until it restarts." : "There is no such line.";
   return [h("h1", {}, "Logs"), absences(missing, "lines"), card(title, h("div", { class: "row" }, keptSearchBox("logs"), level), listOf(entries, line, empty))];
 }
 

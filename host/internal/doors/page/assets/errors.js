@@ -7,6 +7,7 @@ import { badge, card, h, more, pre } from "./dom.js";
 import { filterControls } from "./filter.js";
 import { count, counted, moment, span } from "./format.js";
 import { jobLink } from "./jobparts.js";
+import { sessionLink, workerLink } from "./links.js";
 import { keptSearchBox } from "./lists.js";
 
 /** By the names that the page's address and the host's query have. */
@@ -43,10 +44,10 @@ function record(call) {
   const facts = {
     node: call.node,
     pool: call.pool,
-    worker: call.worker,
+    worker: call.worker && workerLink(call.worker),
     identity: call.identity,
     "queue name": call.queue_name !== call.identity && call.queue_name,
-    session: call.session,
+    session: call.session && sessionLink(call.session),
     call: !call.job && call.id,
     job: call.job && jobLink(call.id),
     "error id": call.error_id,

@@ -23,6 +23,20 @@ export function span(seconds) {
   return unit ? `${count(seconds / unit[0])} ${unit[1]}` : "–";
 }
 
+/** Writes a duration without rounding: 1 d 1 h. @param {number} seconds */
+export function exactSpan(seconds) {
+  let rest = Math.round(seconds * 1e6);
+  const parts = [[86400e6, "d"], [3600e6, "h"], [60e6, "min"]].map(([size, unit]) => {
+    const whole = Math.floor(rest / size);
+    rest %= size;
+    return whole > 0 && `${count(whole)} ${unit}`;
+  });
+  return [...parts, rest > 0 && `${rest / 1e6} s`].filter(Boolean).join(" ");
+}
+
+/** Reports whether each word of a search occurs in a text, in upper or lower case. @param {string} search @param {string} text */
+export const hasWords = (search, text) => search.toLowerCase().split(/\s+/).every((word) => text.toLowerCase().includes(word));
+
 /** @param {string | null} time */
 export const age = (time) => span(Math.ceil((Date.now() - Date.parse(time)) / 1000));
 

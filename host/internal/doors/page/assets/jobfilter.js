@@ -23,8 +23,8 @@ export function filterFields(filter, operates) {
     text("prefix"), text("tool"), text("session"), operates && text("caller"), h("div", { class: "times" }, time("since"), time("until")));
 }
 
-/** The host refuses to change jobs without a filter. @param {Filter} filter */
-export function filterActions(filter) {
+/** The host refuses to change jobs without a filter. @param {Filter} filter @param {boolean} isExact the list has the jobs that a change would reach */
+export function filterActions(filter, isExact) {
   if (Object.keys(filter).length === 0) return [];
   const { state } = filter;
   const conditions = () => h("ul", {}, Object.entries(filter).map(([name, value]) =>
@@ -32,9 +32,9 @@ export function filterActions(filter) {
   const change = (verb, question, route, participle) =>
     action(verb, "", [question, conditions()], `${route}?${queryOf(filter)}`, { outcome: ({ jobs }) => `${counted(jobs, "job")} ${participle}.` });
   return [
-    [undefined, "failed", "cancelled"].includes(state) &&
+    isExact && [undefined, "failed", "cancelled"].includes(state) &&
       change(`Retry all ${state ?? "failed"}`, `Each ${state ?? "failed"} job that fits this filter runs again, on all pages.`, "POST /v1/jobs/retry", "retried"),
-    [undefined, "queued", "running"].includes(state) &&
+    isExact && [undefined, "queued", "running"].includes(state) &&
       change(`Cancel all ${state ?? "unfinished"}`, `Each ${state ?? "unfinished"} job that fits this filter ends, on all pages. Schedules that tools declare stay.`, "DELETE /v1/jobs", "cancelled"),
     h("a", { href: "#jobs" }, "Clear the filter"),
   ];

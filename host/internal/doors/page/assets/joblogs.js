@@ -1,30 +1,33 @@
-// Finds the log lines of a job, by their field job.
+// Finds the log lines of a job.
 //
-// The host's lines have the id that operators know, and a tool's lines have that id without the caller's name.
-// A run gets its id only at its end. Its earlier lines have the id of its schedule, and are told by their times.
+// A tool's lines have the id of their attempt's call, which no other attempt of any job has. The host's lines have the job's whole id.
 
 import { hashOf, queryOf } from "./address.js";
 import { get } from "./api.js";
 import { h } from "./dom.js";
+import { hasWords } from "./format.js";
 
-// A line has the time at which its node has read it, and an attempt has the database's times.
-const EARLY_MS = 1000;
-const LATE_MS = 5000;
+/** The call ids of a job's attempts differ only in their last number. @param {string} call */
+const stemOf = (call) => call.replace(/\d+$/, "");
 
-/** @param {Record<string, any>} record */
-export function jobLogsLink({ id, run_of: schedule, caller, history }) {
-  const run = schedule && { schedule, since: history[0]?.began_at, until: history.at(-1)?.ended_at };
-  return h("a", { href: hashOf("logs", { job: id, caller, ...run }) }, "Log lines");
+/** A run's first attempts were its schedule's, so the link names each of those. @param {Record<string, any>} record */
+export function jobLogsLink({ id, call = "", history }) {
+  const stem = stemOf(call);
+  const others = history.map((attempt) => attempt.call).filter((other) => other && stemOf(other) !== stem);
+  return h("a", { href: hashOf("logs", { job: id, stem, calls: others.join(" ") }) }, "Log lines");
 }
 
 /** Answers as GET /v1/activity/logs does. @param {Record<string, string>} query of jobLogsLink, with the view's level and search */
-export async function jobLines({ job, caller, schedule, since, until, level, search = "" }) {
-  const namesOf = (id) => (caller && id.startsWith(`${caller}/`) ? [id, id.slice(caller.length + 1)] : [id]);
-  const answersFor = (id) => Promise.all(namesOf(id).map((name) => get(`/v1/activity/logs?${queryOf({ search: `job=${name} `, level })}`)));
-  const [own, ofSchedule] = await Promise.all([answersFor(job), schedule ? answersFor(schedule) : []]);
-  const isOfRun = ({ at }) => Date.parse(at) >= Date.parse(since) - EARLY_MS && Date.parse(at) <= Date.parse(until) + LATE_MS;
-  const found = [...own.flatMap(({ entries }) => entries), ...ofSchedule.flatMap(({ entries }) => entries.filter(isOfRun))];
-  const distinct = new Map(found.map((entry) => [`${entry.node} ${entry.number}`, entry]));
-  const fits = ({ message, detail }) => `${message} ${detail}`.toLowerCase().includes(search.toLowerCase());
-  return { missing: own[0].missing, entries: [...distinct.values()].filter(fits).sort((a, b) => Date.parse(b.at) - Date.parse(a.at)) };
+export async function jobLines({ job, stem, calls = "", level, search = "" }) {
+  const linesWith = async (field, isOwn) => {
+    const { entries, missing } = await get(`/v1/activity/logs?${queryOf({ search: field, level })}`);
+    return { missing, entries: entries.filter((entry) => ` ${entry.detail} `.includes(` ${field}`) && isOwn(entry)) };
+  };
+  const isOfTool = ({ worker, detail }) => Boolean(worker) && / job=/.test(detail);
+  const isOfHost = ({ worker, detail }) => !worker && /^(pool|error)=/.test(detail.slice(`job=${job} `.length));
+  // A job that began as a call with an idempotency key keeps that key as its call id.
+  const ofCalls = [stem && `call=${stem}`, ...[job, ...calls.split(" ")].map((call) => call && `call=${call} `)].filter(Boolean);
+  const answers = await Promise.all([linesWith(`job=${job} `, isOfHost), ...ofCalls.map((field) => linesWith(field, isOfTool))]);
+  const found = answers.flatMap(({ entries }) => entries).filter(({ message, detail }) => hasWords(search, `${message} ${detail}`));
+  return { missing: answers[0].missing, entries: found.sort((a, b) => Date.parse(b.at) - Date.parse(a.at) || b.number - a.number) };
 }

@@ -3,7 +3,7 @@
 import { action } from "./actions.js";
 import { hashOf } from "./address.js";
 import { badge, h } from "./dom.js";
-import { age, count, counted, moment, span } from "./format.js";
+import { age, count, counted, exactSpan, moment, span } from "./format.js";
 
 /** @typedef {Record<string, any>} Job as GET /v1/jobs has it */
 
@@ -36,19 +36,29 @@ export function when(job) {
   return h("time", { datetime: at, title: moment(at) }, job.due_at ? "due " : "ended ", relative);
 }
 
+/** A job that is due starts within moments, unless something holds it back. */
+const OVERDUE_MS = 2000;
+
+/** Says why a job that is due hasn't started; false: it isn't due. @param {Job} job */
+export function whyLate({ state, progress, due_at: due, session, error }) {
+  if (state !== "queued" || progress || Date.parse(due) > Date.now() - OVERDUE_MS) return false;
+  const causes = ["for room in its pool", session && "for an earlier job of its session", error && "for its error's cause to pass"];
+  return `waits ${causes.filter(Boolean).join(", or ")}`;
+}
+
 /** @param {Job} job */
-export const repetition = ({ every, cron, zone }) => (every ? `every ${span(every)}` : `${cron} (${zone ?? "UTC"})`);
+export const repetition = ({ every, cron, zone }) => (every ? `every ${exactSpan(every)}` : `${cron} (${zone ?? "UTC"})`);
 
 /** A cron line's next time is in the line's zone, and an interval's in the browser's. @param {Job} job */
-export const nextTime = (job) => isSchedule(job) && job.state === "queued" && moment(job.due_at, job.cron && (job.zone ?? "UTC"));
+export const nextTime = (job) => isSchedule(job) && job.state === "queued" && Date.parse(job.due_at) > Date.now() && moment(job.due_at, job.cron && (job.zone ?? "UTC"));
 
 /** Counts the attempts that have begun. @param {Job} job */
 export const attemptsOf = ({ state, attempt, attempts }) => `${state === "running" ? attempt + 1 : attempt} of ${attempts}`;
 
-/** @param {Job} job */
-export function progressOf({ id, state, progress: p }) {
+/** A blocked job has no bar, since a full bar would say that all went well. @param {Job} job */
+export function progressOf({ id, state, progress: p, blocked_by: blocker }) {
   return p && h("div", { "data-key": "progress" },
-    p.total > 0 && h("progress", { value: p.done, max: p.total, "aria-label": `Progress of ${id}` }),
+    p.total > 0 && !blocker && h("progress", { value: p.done, max: p.total, "aria-label": `Progress of ${id}` }),
     h("div", {}, count(p.done), p.total > 0 && ` of ${count(p.total)}`, state === "queued" && " have ended"),
     p.message !== "" && h("div", { class: "quiet clamp" }, p.message));
 }

@@ -2,7 +2,7 @@
 
 import { address, amend } from "./address.js";
 import { h, table } from "./dom.js";
-import { count } from "./format.js";
+import { count, hasWords } from "./format.js";
 
 export const PAGE = 50;
 const TYPING_MS = 150;
@@ -67,8 +67,8 @@ export class PagedTable {
 
   /** @param {any[]} items @param {(item: any) => string} textOf what the search reads @param {object} columns @param {string} empty */
   draw(items, textOf, columns, empty) {
-    const search = currentSearch().toLowerCase();
-    const found = items.filter((item) => textOf(item).toLowerCase().includes(search));
+    const search = currentSearch();
+    const found = items.filter((item) => hasWords(search, textOf(item)));
     const offset = this.#offset < found.length ? this.#offset : 0;
     const onSearch = () => {
       this.#offset = 0;

@@ -132,6 +132,7 @@ function signInForm(why) {
   allowed = [];
   interrupted = location.hash;
   for (const part of [nav, who, trouble]) part.replaceChildren();
+  for (const dialog of document.querySelectorAll("dialog")) dialog.close(); // it would cover the form
   if (shown !== SIGN_IN) {
     enter(SIGN_IN);
     view.append(tokenForm(onSignedIn));

@@ -9,6 +9,7 @@ import logging
 from typing import Any, Final
 
 from snakepit._telemetry import log
+from snakepit.plugin import _stdout
 
 _plain_emit: Final = logging.StreamHandler.emit
 _plain_configure: Final = logging.basicConfig
@@ -27,6 +28,7 @@ def install() -> None:
 def uninstall() -> None:
     """Gives logging its own behaviour back, in a forked process whose output isn't the log."""
     log.uninstall()
+    _stdout.rewrite_with(None)
     logging.StreamHandler.emit = _plain_emit  # type: ignore[method-assign]
     logging.basicConfig = _plain_configure
 
