@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/cluster/link"
 	"github.com/snakepit-go/snakepit/host/assembly/internal/deploy"
+	"github.com/snakepit-go/snakepit/host/internal/doors/activity"
 	"github.com/snakepit-go/snakepit/host/internal/doors/rpc"
 	"github.com/snakepit-go/snakepit/host/internal/doors/socket"
 	"github.com/snakepit-go/snakepit/host/internal/doors/upgrade"
@@ -105,7 +106,7 @@ func (h *Host) newAPI() *rpc.Server {
 		StopTimeout: h.upgrader.stopTimeout, Settle: h.upgrader.settleHTTP, ReloadConfig: h.ReloadConfig, Reload: h.reloader.reloadWorkers, Overrides: h,
 		MaxClients: h.applied.maxClients(), Credentials: link.Credentials(), Identify: h.tokens.roster.identify,
 		Events: h.telemetry.History(), Health: h.Health, Audit: h.audit.record, Access: h.tokens.server(h.PageURL),
-		Deploys: deploy.Server{Reconciler: h.deploys, Who: clientName}, Erase: h.EraseSessions,
+		Deploys: deploy.Server{Reconciler: h.deploys, Who: clientName}, Erase: h.EraseSessions, CallLog: activity.CallLog{Survey: h.survey()},
 	}
 	if h.cfg.Successor != nil {
 		cfg.Upgrade = h.Upgrade

@@ -27,6 +27,7 @@ func (h *Host) erasureSteps() []erasure.Step {
 		{Place: "the crash reports", Erase: func(_ context.Context, sessions []string) error {
 			return crashes.Erase(h.dirs.InData(crashes.Folder), sessions)
 		}},
+		{Place: "the records of calls", Erase: func(ctx context.Context, sessions []string) error { return h.callLog.Erase(ctx, sessions) }},
 		{Place: "the checkpoints", Erase: func(ctx context.Context, _ []string) error { return h.memory.store.Purge(ctx) }},
 		{Place: "the stored jobs", Erase: func(ctx context.Context, _ []string) error { return h.jobs.Scrub(ctx) }},
 		{Place: "files that were set aside", Erase: func(context.Context, []string) error { return refuseSetAside(h.dirs.SetAside()) }},

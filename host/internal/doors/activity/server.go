@@ -9,7 +9,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/snakepit-go/snakepit/host"
+	"github.com/snakepit-go/snakepit/internal/calllog"
 	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/internal/stacks"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
@@ -24,11 +26,15 @@ type Server struct {
 
 	Journal Journal
 
+	calls  *calllog.Log // set before engine
 	engine atomic.Pointer[host.Host]
 }
 
-// Bind gives the server its engine. Other nodes can ask before the engine exists, and are refused.
-func (s *Server) Bind(engine *host.Host) { s.engine.Store(engine) }
+// Bind gives the server its engine and its record of calls. Other nodes can ask before the engine exists, and are refused.
+func (s *Server) Bind(engine *host.Host, calls *calllog.Log) {
+	s.calls = calls
+	s.engine.Store(engine)
+}
 
 // Read implements snakepitv1.ActivityServer.
 func (s *Server) Read(_ context.Context, req *snakepitv1.ActivityReadRequest) (*snakepitv1.ActivityReadResponse, error) {
@@ -37,6 +43,7 @@ func (s *Server) Read(_ context.Context, req *snakepitv1.ActivityReadRequest) (*
 		return nil, errdefs.ToStatus(errStarting())
 	}
 	resp := &snakepitv1.ActivityReadResponse{}
+	mayRead := func(pool string) bool { return allows(req.GetPools(), pool) }
 	switch req.GetList() {
 	case "workers":
 		for _, w := range engine.Workers("") {
@@ -44,8 +51,12 @@ func (s *Server) Read(_ context.Context, req *snakepitv1.ActivityReadRequest) (*
 		}
 	case "tools":
 		resp.Tools = toolsOf(engine, req)
+	case "calls":
+		resp.Calls = s.calls.Find(req.GetCalls(), mayRead)
 	case "errors":
-		resp.Entries = newest(s.Journal.recentErrors(), req)
+		for _, r := range s.calls.Find(&calllog.Query{Kind: calllog.Failed, Search: req.GetSearch()}, mayRead).GetCalls() {
+			resp.Entries = append(resp.Entries, failureToEntry(r))
+		}
 	case "logs":
 		least := hclog.LevelFromString(req.GetLevel())
 		resp.Entries = newest(slices.DeleteFunc(s.Journal.recentLines(), func(e *entry) bool { return e.level < least }), req)
@@ -106,16 +117,21 @@ func toolsOf(engine *host.Host, req *snakepitv1.ActivityReadRequest) (all []*sna
 	return all
 }
 
-// newest returns the last entries that fit the request's pools and search, newest first. Each field of a line
-// ends with a space, so that a search for "job=a " doesn't find job=ab.
+// newest returns the last entries that fit the request's pools and search, newest first.
 func newest(all []*entry, req *snakepitv1.ActivityReadRequest) (found []*snakepitv1.ActivityEntry) {
-	search := strings.ToLower(req.GetSearch())
-	fits := func(text string) bool { return strings.Contains(strings.ToLower(text), search) }
 	for _, e := range slices.Backward(all) {
-		texts := []string{e.Pool, e.Worker, e.Tool, e.Session, e.Call, e.reason, e.message, e.detail + " "}
-		if len(found) < maxEntries && allows(req.GetPools(), e.Pool) && slices.ContainsFunc(texts, fits) {
+		if len(found) < maxEntries && allows(req.GetPools(), e.Pool) && e.fits(req.GetSearch()) {
 			found = append(found, entryToWire(e))
 		}
 	}
 	return found
+}
+
+// fits reports whether a line has all words of a search. A search that ends with a space is one phrase instead. Each field
+// ends with a space too, so "job=a " doesn't find job=ab.
+func (e *entry) fits(search string) bool {
+	if strings.HasSuffix(search, " ") {
+		return strings.Contains(strings.ToLower(e.message+" "+e.detail+" "), strings.ToLower(search))
+	}
+	return names.HasWords(search, e.Pool, e.Worker, e.message, e.detail)
 }

@@ -31,7 +31,8 @@ func (emptyRoster) HasOwner(string) bool               { return false }
 func TestEachMethodIsOpenOnlyToItsKindsOfPrincipal(t *testing.T) {
 	t.Parallel()
 	all := slices.Concat(methodsOf(snakepitv1.Host_ServiceDesc), methodsOf(snakepitv1.Cluster_ServiceDesc), methodsOf(snakepitv1.Access_ServiceDesc),
-		methodsOf(snakepitv1.Deploys_ServiceDesc), methodsOf(snakepitv1.Debug_ServiceDesc), methodsOf(snakepitv1.Events_ServiceDesc), []string{"/snakepit.v1.Host/ToCome"})
+		methodsOf(snakepitv1.Deploys_ServiceDesc), methodsOf(snakepitv1.Debug_ServiceDesc), methodsOf(snakepitv1.Events_ServiceDesc),
+		methodsOf(snakepitv1.CallLog_ServiceDesc), []string{"/snakepit.v1.Host/ToCome"})
 	certified := func(isOperator bool, life time.Duration) *access.Principal {
 		return access.NewCertified(access.Certificate{Name: "api", IsOperator: isOperator, Expires: time.Now().Add(life)}, emptyRoster{})
 	}
