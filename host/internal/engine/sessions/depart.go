@@ -416,5 +416,5 @@ func decodeSaved(result []byte, most int) (saved []byte, err error) {
 
 // logStateLost logs that a session loses the data that its home holds, as in a move or a stop.
 func (l *Lifecycle) logStateLost(id driver.SessionID, home driver.WorkerID, why error) {
-	l.log.Error("a session loses what its worker holds of it", "session", id, "worker", home, "error", why)
+	l.log.Error("a session is left without what its worker holds of it", "session", id, "worker", home, "error", why)
 }
