@@ -53,8 +53,9 @@ func Override() HandleOption { return func(t *HostTool) { t.Override = true } }
 
 // Handle offers a Go function as a host tool. In is a struct or a map with string keys,
 // and its fields make the tool's schema. An argument that In has no field for is
-// refused. Handle blocks until the tool can be called. It fails with exists if a host tool
-// has the name already, and for a client without [Override] also if a pool's tool has it.
+// refused. Handle blocks until the tool can be called. Any number of clients may offer one tool, if they agree
+// on [Private] and [Override]. Otherwise Handle fails with exists if a host tool has the name already, and for a
+// client without [Override] also if a pool's tool has it.
 //
 // Callers read the text of fn's error only if it comes from proto/errdefs or [Public]. Else
 // they read "internal error" with an id, and the log has the text under that id.

@@ -103,12 +103,15 @@ func (c *Call) makeRoomForSession(ctx context.Context, refusal error) bool {
 // runLocal runs a host tool for a Go caller.
 func (c *Call) runLocal(ctx context.Context) *attempt {
 	ctx = identity.WithSession(pool.WithNested(ctx), string(c.req.Session))
+	ctx = identity.WithReplica(ctx, c.req.Replica)
 	if c.span != nil || !trace.SpanContextFromContext(ctx).IsValid() { // else the caller's own span stays current
 		ctx = tracing.Extract(ctx, c.req.Metadata)
 	}
 	ctx, stop := context.WithCancelCause(ctx)
 	run := newLocalRun(stop)
 	args := c.req.Joined().Payload
-	c.host.life.Go(func() { c.host.tools.Function(c.target.host).RunHere(ctx, args, run.finish) })
+	function := c.host.tools.Function(c.target.host)
+	function.Func = c.orElsewhere()
+	c.host.life.Go(func() { function.RunHere(ctx, args, run.finish) })
 	return &attempt{call: c, run: run, atHome: true}
 }

@@ -20,6 +20,9 @@ type HostTool struct {
 	Yields bool
 	// Returning says that the tool has been offered before, so Yields doesn't make Offer fail.
 	Returning bool
+	// Replica is the name that [Host.NewReplica] has given the client which offers the tool. Any number of clients may offer one
+	// tool. If Func fails with [ErrNotBegun], another of them gets the call. Empty: the host's own program offers the tool.
+	Replica string
 	// Func runs the tool. Arguments and result are msgpack. It's called from any number of
 	// goroutines, and must return soon after ctx ends, which ends with the call. Calls made
 	// with ctx are nested: they share its deadline.
@@ -29,8 +32,11 @@ type HostTool struct {
 	Func func(ctx context.Context, args []byte) ([]byte, error)
 }
 
+// ErrNotBegun is wrapped by the error of a client's function that hasn't begun its call.
+var ErrNotBegun = toolcatalog.ErrNotBegun
+
 // Offer makes a function callable as a host tool, until remove is called. It fails with
-// exists when the name is taken by another host tool; with invalid_tool_name; and with
+// exists when the name is taken by a host tool of which this is no replica; with invalid_tool_name; and with
 // invalid_arguments.
 //
 // When a pool has a tool of the same name, now or later, calls that don't name the pool get

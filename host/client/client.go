@@ -178,13 +178,14 @@ func (o options) dial(address string, several bool) (*grpc.ClientConn, error) {
 	return grpc.NewClient(address, append(opts, grpc.WithKeepaliveParams(alive))...)
 }
 
-// Close ends the connection and withdraws the tools that were offered over it. It
-// returns after their running calls have ended. Calls of the client that are under way,
-// and later ones, fail with [ErrClosed]. Callers of the client's running host tools get
-// outcome_unknown. Close may be called again, and at any time.
+// Close withdraws the client's host tools, and ends the connection. Calls of those tools that haven't
+// begun go to other clients that offer them. Running ones get a second to end; then their context ends, and
+// their callers get outcome_unknown. Close returns after they have ended. Calls of the client that are under way
+// then, and later ones, fail with [ErrClosed]. Close may be called again, and at any time.
 func (c *Client) Close() error {
 	defer c.buffers.Close()
 	c.finish(errClosed("Close was called"))
+	c.offers.leave()
 	if !c.end() {
 		c.muxes.Wait()
 		c.serving.Wait()

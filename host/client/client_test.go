@@ -589,7 +589,7 @@ func TestRefusedOfferLeavesTheOthers(t *testing.T) {
 			t.Errorf("%.20q: %v, want %s", name, err, want)
 		}
 	}
-	if err := snakepit.Handle(t.Context(), r.dial(t), "one", one); errdefs.ReasonOf(err) != errdefs.Exists {
+	if err := snakepit.Handle(t.Context(), r.dial(t), "one", one, snakepit.Private()); errdefs.ReasonOf(err) != errdefs.Exists {
 		t.Errorf("%v", err)
 	}
 	if got, err := snakepit.Call[int](t.Context(), c, "one", order{}); err != nil || got != 1 {

@@ -15,7 +15,7 @@ import (
 // it: the tools are offered again when the host is back. A program that only offers
 // tools can wait for it in main.
 //
-// A host may refuse a tool that is offered again, for example because another client has taken its name. The
+// A host may refuse a tool that is offered again, for example because the host's own program has taken its name. The
 // client gives the tool up if that lasts for 2 minutes.
 func (c *Client) Done() <-chan struct{} { return c.done }
 

@@ -15,6 +15,8 @@ import (
 // or Close. With several nodes, any of them takes it. [Client.Done] tells when a host
 // refuses that for good.
 //
+// Any number of clients may offer one tool. A call goes to the client that has made the outer call, or else to any of them.
+//
 // Errors: exists, invalid_tool_name, invalid_arguments, rate_limited; host_unreachable;
 // draining for a closed client.
 func (c *Client) Offer(ctx context.Context, tool snakepit.HostTool) error {

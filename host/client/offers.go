@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -22,18 +23,21 @@ const (
 	minOfferWait = 50 * time.Millisecond
 	maxOfferWait = 2 * time.Second
 	// refusalTimeout is how long a tool that the host had taken is offered to a host that
-	// refuses it. A host notices a dead connection, which still holds the name, after up
-	// to 80 s.
+	// refuses it. A host of an earlier version notices a dead connection, which still holds the name,
+	// after up to 80 s.
 	refusalTimeout = 2 * time.Minute
+	// leaveTimeout is how long Close lets the running calls of the client's tools go on.
+	leaveTimeout = time.Second
 )
 
 // offers are the tools that a client offers. run keeps them offered: it opens a Serve
 // stream, and another one when that has ended.
 type offers struct {
-	open   func(ctx context.Context) (grpc.BidiStreamingClient[snakepitv1.ServeRequest, snakepitv1.ServeResponse], error)
-	giveUp func(error)                         // is told of a tool that is lost
-	log    func(message string, fields ...any) // gets the errors of the tools that callers don't see
-	added  chan struct{}                       // capacity 1: there's a new offer, and no stream
+	open    func(ctx context.Context) (grpc.BidiStreamingClient[snakepitv1.ServeRequest, snakepitv1.ServeResponse], error)
+	giveUp  func(error)                         // is told of a tool that is lost
+	log     func(message string, fields ...any) // gets the errors of the tools that callers don't see
+	added   chan struct{}                       // capacity 1: there's a new offer, and no stream
+	replica atomic.Pointer[string]              // what the host calls the stream; nil: no stream offers a tool
 
 	mu     sync.Mutex // guards all below, and the offers
 	byName map[string]*offer
@@ -122,6 +126,29 @@ func (t *offers) withdraw(name string) (<-chan struct{}, error) {
 	return gone, nil
 }
 
+// replicaName tells the host which client to prefer for the host tools that a call needs. It's empty while no tool is offered.
+func (t *offers) replicaName() string {
+	if name := t.replica.Load(); name != nil {
+		return *name
+	}
+	return ""
+}
+
+// leave withdraws all tools, so that the host gives the calls that haven't begun to other clients. It blocks until the running
+// calls are answered and the host has ended the stream, for leaveTimeout at most.
+func (t *offers) leave() {
+	t.mu.Lock()
+	names, stream := slices.Collect(maps.Keys(t.byName)), t.stream
+	clear(t.byName)
+	t.mu.Unlock()
+	if stream == nil {
+		return
+	}
+	timer := time.AfterFunc(leaveTimeout, stream.cutOff)
+	defer timer.Stop()
+	stream.leave(names)
+}
+
 // find returns the function of a tool; without one its Func is nil.
 func (t *offers) find(name string) snakepit.HostTool {
 	t.mu.Lock()
@@ -184,11 +211,14 @@ func (t *offers) pause(ctx context.Context, d time.Duration) bool {
 // serve offers all tools over a new stream. It returns when the stream has ended; calls
 // that don't heed that may still run. answered reports whether the host has read an offer.
 func (t *offers) serve(ctx context.Context, streams *sync.WaitGroup) (answered bool, err error) {
+	ctx, cutOff := context.WithCancel(ctx)
+	defer cutOff()
 	raw, err := t.open(ctx)
 	if err != nil {
 		return false, err
 	}
 	s := newToolStream(raw, t)
+	s.cutOff = cutOff
 	t.mu.Lock()
 	t.stream = s
 	all := slices.Collect(maps.Values(t.byName))
@@ -200,6 +230,7 @@ func (t *offers) serve(ctx context.Context, streams *sync.WaitGroup) (answered b
 		}
 	})
 	<-s.ended
+	t.replica.Store(nil)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.stream = nil

@@ -63,6 +63,11 @@ func (h *fakeHost) set(change func()) {
 
 func (s *fakeStream) Context() context.Context { return s.ctx }
 
+func (s *fakeStream) CloseSend() error {
+	s.end()
+	return nil
+}
+
 func (s *fakeStream) Recv() (*snakepitv1.ServeResponse, error) {
 	select {
 	case r := <-s.out:

@@ -72,23 +72,6 @@ func TestToolsAreOfferedToAnotherNode(t *testing.T) {
 	awaitTool(t, second.dial(t), "price")
 }
 
-func TestToolComesBackOnceItsNameIsFree(t *testing.T) {
-	r := start(t, ask())
-	owner := r.dial(t)
-	if err := snakepit.Handle(t.Context(), owner, "price", price); err != nil {
-		t.Fatal(err)
-	}
-	r.stop()
-	r = startAt(t, r.socket, rpc.Config{}, ask())
-	taker := r.dial(t)
-	// One of both has the name now, and the other one wants it.
-	if err := snakepit.Handle(t.Context(), taker, "price", price); err != nil && errdefs.ReasonOf(err) != errdefs.Exists {
-		t.Fatal(err)
-	}
-	_ = taker.Close()
-	awaitTool(t, r.dial(t), "price")
-}
-
 func TestWithdrawnToolFinishesItsCallsAndFreesItsName(t *testing.T) {
 	r := start(t, ask())
 	owner, caller := r.dial(t), r.dial(t)

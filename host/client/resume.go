@@ -72,6 +72,7 @@ func (r *callRequest) invocation(ctx context.Context) *snakepitv1.Invocation {
 	req := calls.FromOptions(r.tool, r.CallOptions)
 	req.Metadata = tracing.Inject(ctx, req.Metadata)
 	req.OtherNodes = r.client.nodes.Load() != nil
+	req.Replica = r.client.offers.replicaName()
 	req.CallID = r.id
 	req.Resumable = r.resumable
 	req.Skip = r.chunks

@@ -12,7 +12,7 @@ import (
 
 func TestLostCallWaitsWhileANodeCannotReachItsOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &callRequest{client: &Client{}, tool: "work", resumable: true}
+		r := &callRequest{client: &Client{offers: &offers{}}, tool: "work", resumable: true}
 		r.client.ids.wait = 30 * time.Second
 		lost := errdefs.New(errdefs.HostUnreachable, "EOF")
 		lost.MayHaveRun = true
@@ -37,7 +37,7 @@ func TestLostCallWaitsWhileANodeCannotReachItsOwner(t *testing.T) {
 
 func TestARefusalThatNamesSecondsIsNoLossOfTheCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &callRequest{client: &Client{}, tool: "work", resumable: true}
+		r := &callRequest{client: &Client{offers: &offers{}}, tool: "work", resumable: true}
 		r.client.ids.wait = 30 * time.Second
 		refusal := errdefs.New(errdefs.HostUnreachable, "the issuer is away")
 		refusal.RetryAfter = time.Second

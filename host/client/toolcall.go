@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/host/internal/toolfunc"
 	"github.com/snakepit-go/snakepit/host/internal/tracing"
 	"github.com/snakepit-go/snakepit/internal/identity"
@@ -22,11 +21,14 @@ func (s *toolStream) begin(stream context.Context, call *snakepitv1.ServeCall) {
 	s.running[call.GetId()] = cancel
 	s.mu.Unlock()
 	s.calls.Go(func() {
-		s.function(tool, call.GetTool()).RunHere(ctx, call.GetPayload(), func(result []byte, err error) {
+		defer s.endCall(call.GetId())
+		if tool.Func == nil {
+			s.decline(call)
+			return
+		}
+		function := toolfunc.Function{Tool: call.GetTool(), Func: tool.Func, Log: s.offers.log}
+		function.RunHere(ctx, call.GetPayload(), func(result []byte, err error) {
 			cancel()
-			s.mu.Lock()
-			delete(s.running, call.GetId())
-			s.mu.Unlock()
 			// gRPC still sends for a moment after a stream's context has ended. The outcome of a
 			// function that Close has interrupted would tell the caller that it had cancelled.
 			// Without an answer the host reports outcome_unknown.
@@ -37,6 +39,18 @@ func (s *toolStream) begin(stream context.Context, call *snakepitv1.ServeCall) {
 	})
 }
 
+// endCall forgets a call that has been answered.
+func (s *toolStream) endCall(id uint64) {
+	s.cancel(id)
+	s.mu.Lock()
+	delete(s.running, id)
+	s.mu.Unlock()
+	select {
+	case s.callEnded <- struct{}{}:
+	default:
+	}
+}
+
 func deadline(ctx context.Context, us uint64) (context.Context, context.CancelFunc) {
 	if us == 0 {
 		return context.WithCancel(ctx)
@@ -45,15 +59,11 @@ func deadline(ctx context.Context, us uint64) (context.Context, context.CancelFu
 	return context.WithTimeout(ctx, time.Duration(min(us, uint64(most)))*time.Microsecond) //nolint:gosec // bounded by the min
 }
 
-// function is what a call of a name runs. For an unknown tool, it fails with tool_not_found.
-func (s *toolStream) function(tool snakepit.HostTool, name string) toolfunc.Function {
-	f := toolfunc.Function{Tool: name, Func: tool.Func, Log: s.offers.log}
-	if f.Func == nil {
-		f.Func = func(context.Context, []byte) ([]byte, error) {
-			return nil, errdefs.New(errdefs.ToolNotFound, "no host tool %s", name)
-		}
-	}
-	return f
+// decline tells the host that the tool of a call is withdrawn, and that nothing has run.
+func (s *toolStream) decline(call *snakepitv1.ServeCall) {
+	refusal := errdefs.New(errdefs.ToolNotFound, "no host tool %s", call.GetTool())
+	answer := &snakepitv1.ServeResult{Id: call.GetId(), Error: errdefs.ToProto(refusal), Declined: true}
+	_ = s.send(&snakepitv1.ServeRequest{Kind: &snakepitv1.ServeRequest_Result{Result: answer}}) // fails only when the stream has ended
 }
 
 // answer sends a call's outcome to the host.

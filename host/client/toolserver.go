@@ -17,10 +17,12 @@ import (
 // toolStream is a Serve stream, over which a host calls the tools of a client. One
 // goroutine reads it. Each call has a goroutine, and the host bounds their number.
 type toolStream struct {
-	stream grpc.BidiStreamingClient[snakepitv1.ServeRequest, snakepitv1.ServeResponse]
-	offers *offers
-	calls  sync.WaitGroup
-	ended  chan struct{} // closed when the stream has ended
+	stream    grpc.BidiStreamingClient[snakepitv1.ServeRequest, snakepitv1.ServeResponse]
+	offers    *offers
+	calls     sync.WaitGroup
+	ended     chan struct{} // closed when the stream has ended
+	cutOff    func()        // ends the stream at once
+	callEnded chan struct{} // capacity 1: a call has left running
 
 	// The fields below are guarded by offers.mu.
 	asked     map[string][]*offer        // the host hasn't answered these offers yet
@@ -36,7 +38,7 @@ type toolStream struct {
 
 func newToolStream(stream grpc.BidiStreamingClient[snakepitv1.ServeRequest, snakepitv1.ServeResponse], t *offers) *toolStream {
 	return &toolStream{
-		stream: stream, offers: t, ended: make(chan struct{}),
+		stream: stream, offers: t, ended: make(chan struct{}), callEnded: make(chan struct{}, 1),
 		asked: map[string][]*offer{}, returning: map[string][]chan struct{}{}, running: map[uint64]context.CancelFunc{},
 	}
 }
@@ -63,6 +65,7 @@ func (s *toolStream) handle(ctx context.Context, r *snakepitv1.ServeResponse) {
 	case *snakepitv1.ServeResponse_Cancel:
 		s.cancel(k.Cancel)
 	case *snakepitv1.ServeResponse_Offered:
+		s.offers.replica.Store(new(r.GetReplica()))
 		s.settleOffer(ctx, k.Offered, nil)
 	case *snakepitv1.ServeResponse_Refused:
 		s.settleOffer(ctx, k.Refused.GetName(), errdefs.FromProto(k.Refused.GetError()))
@@ -83,6 +86,7 @@ func (s *toolStream) end(err error) {
 			close(gone)
 		}
 	}
+	clear(s.returning)
 	s.offers.mu.Unlock()
 	close(s.ended)
 }
@@ -181,6 +185,34 @@ func (s *toolStream) settleWithdrawal(name string) {
 		close(gone)
 	}
 	delete(s.returning, name)
+}
+
+// leave withdraws the tools, and ends the stream after the answer to its last call. It blocks until the stream has ended.
+func (s *toolStream) leave(tools []string) {
+	var withdrawals []<-chan struct{}
+	for _, name := range tools {
+		withdrawals = append(withdrawals, s.withdraw(name))
+	}
+	for _, gone := range withdrawals {
+		<-gone
+	}
+	for s.hasCalls() {
+		select {
+		case <-s.callEnded:
+		case <-s.ended:
+			return
+		}
+	}
+	s.sending.Lock()
+	_ = s.stream.CloseSend() // it fails only when the stream has ended
+	s.sending.Unlock()
+	<-s.ended
+}
+
+func (s *toolStream) hasCalls() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.running) > 0
 }
 
 func (s *toolStream) cancel(id uint64) {

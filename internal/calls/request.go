@@ -56,6 +56,7 @@ func ToWire(r driver.Request) *snakepitv1.Invocation {
 		ResumedTool:   r.ResumedTool,
 		ResumedNamed:  r.ResumedNamed,
 		RequiresInput: r.RequiresInput,
+		Replica:       r.Replica,
 	}
 }
 
@@ -84,5 +85,6 @@ func FromWire(inv *snakepitv1.Invocation, payload []byte) driver.Request {
 		ResumedTool:   inv.GetResumedTool(),
 		ResumedNamed:  inv.GetResumedNamed(),
 		RequiresInput: inv.GetRequiresInput(),
+		Replica:       inv.GetReplica(),
 	}
 }

@@ -20,7 +20,7 @@ type Peers interface {
 	// host_unreachable and may_have_run.
 	Open(ctx context.Context, node string, f Forwarded) (Running, Place, error)
 	// ServeTool runs a host tool of another node. ctx is that of the call that asks for it;
-	// its ancestors (host.Ancestors, host.Callers) are sent along.
+	// its ancestors (host.Ancestors, host.Callers) and its replica (identity.ReplicaOf) are sent along.
 	ServeTool(ctx context.Context, node string, inv Invocation) ([]byte, error)
 	// Reach fails with host_unreachable when a node doesn't answer. It blocks until that is
 	// known, or ctx ends.

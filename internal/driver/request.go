@@ -66,6 +66,9 @@ type Request struct {
 	// Identity is who has made the call, as its door has verified it (proto/LANE.md). Empty: the host's
 	// own program or user.
 	Identity string
+	// Replica names the client that has made the call, if that client offers host tools. The host tools that the call
+	// needs run there, if it offers them.
+	Replica string
 	// Job is empty for an ordinary call.
 	Job JobAction
 }
@@ -147,6 +150,11 @@ func (r Request) validateID() error {
 func (r Request) validateOrder() error {
 	if r.Caller != "" {
 		if err := names.CheckID("caller", r.Caller); err != nil {
+			return err
+		}
+	}
+	if r.Replica != "" {
+		if err := names.CheckID("replica", r.Replica); err != nil {
 			return err
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/snakepit-go/snakepit/cmd/internal/backend"
 	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/internal/output"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 	"github.com/snakepit-go/snakepit/proto/values"
 )
 
@@ -61,8 +62,19 @@ func standInNames(flags []string) []string {
 	return all
 }
 
+// offerAll offers the stand-ins. It refuses the name of a real host tool, since a stand-in would get a share of that tool's calls.
 func offerAll(ctx context.Context, e backend.Host, tools []snakepit.HostTool) error {
+	if len(tools) == 0 {
+		return nil
+	}
+	offered, err := e.Tools(ctx)
+	if err != nil {
+		return err
+	}
 	for _, t := range tools {
+		if slices.ContainsFunc(offered, func(o snakepit.Tool) bool { return o.Pool == "" && o.Name == t.Name }) {
+			return errdefs.New(errdefs.Exists, "a program offers the host tool %s already, so nothing was called; leave out --host-tool %s", t.Name, t.Name)
+		}
 		if err := e.Offer(ctx, t); err != nil {
 			return err
 		}

@@ -52,6 +52,10 @@ func TestStandInsAreOfferedBeforeTheCall(t *testing.T) {
 	if o := runOn(t, h, "call", "train", "--host-tool", "heard=1"); o.code != 1 || !strings.Contains(o.stderr, "there already") || len(h.calls) != 0 {
 		t.Errorf("exit %d, %s, %d calls", o.code, o.stderr, len(h.calls))
 	}
+	h = &fakeHost{tools: append(fixedTools(), snakepit.Tool{Name: "heard"})}
+	if o := runOn(t, h, "call", "train", "--host-tool", "heard=1"); o.code != 1 || !strings.Contains(o.stderr, "offers the host tool heard") || len(h.offered) != 0 {
+		t.Errorf("beside the real tool: exit %d, %s, %d offered", o.code, o.stderr, len(h.offered))
+	}
 	for flag, want := range map[string]string{"heard={": "JSON", "=1": "want the function's name", "a b": "want the function's name", "heard=": "unexpected end"} {
 		h := &fakeHost{}
 		if o := runOn(t, h, "call", "f", "--host-tool", flag); o.code != 2 || !strings.Contains(o.stderr, want) || len(h.calls) != 0 {

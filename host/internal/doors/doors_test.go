@@ -48,7 +48,7 @@ var full = driver.Request{
 	Metadata: map[string]string{"traceparent": traceparent}, Caller: "me", Priority: driver.PriorityHigh,
 	Affinity: driver.AffinityStrictQueue, Concurrent: true, Availability: driver.AvailabilityLocal, Tables: true, Declared: true, OtherNodes: true,
 	Awaited: true, InPlace: true, CallID: "id", Named: true, Resumable: true, Skip: 3, ResumedTool: "near", ResumedNamed: true, RequiresInput: true,
-	Form: driver.FormJSON,
+	Form: driver.FormJSON, Replica: "r",
 }
 
 // door is one way into a host, with the fields of full that must arrive by it. All others must be zero.
@@ -61,7 +61,7 @@ type door struct {
 const (
 	byAllDoors = "Tool Payload Pool Session Metadata Declared "
 	byGo       = byAllDoors + "MustExist Idempotent Caller Priority Affinity Concurrent Availability Tables "
-	byWire     = byGo + "OtherNodes CallID Named Resumable Skip ResumedTool ResumedNamed RequiresInput "
+	byWire     = byGo + "OtherNodes CallID Named Resumable Skip ResumedTool ResumedNamed RequiresInput Replica "
 )
 
 // The mux, the shared stream and the direct connection carry the message of "gRPC, unary" to the same method. The

@@ -8,6 +8,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/internal/engine/sessions"
 	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -204,7 +205,7 @@ func (n *Node) serveTool(ctx context.Context, node string, inv driver.Invocation
 	there, end := detached(ctx)
 	defer end(nil)
 	there = host.WithCallers(host.WithAncestors(there, host.Ancestors(ctx)), host.Callers(ctx))
-	return engine.ServeTool(there, inv)
+	return engine.ServeTool(identity.WithReplica(there, identity.ReplicaOf(ctx)), inv)
 }
 
 // handOver gives another node what was saved of a session.

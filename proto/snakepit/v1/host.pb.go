@@ -86,6 +86,9 @@ type Invocation struct {
 	// A call that sends no chunks is refused if its tool takes chunks. Without this, such a tool
 	// reads an empty stream.
 	RequiresInput bool `protobuf:"varint,24,opt,name=requires_input,json=requiresInput,proto3" json:"requires_input,omitempty"`
+	// ServeResponse.replica of the caller's own Serve stream. The host tools that the call needs
+	// run on that stream, if it offers them. A name that the host doesn't know has no effect.
+	Replica       string `protobuf:"bytes,25,opt,name=replica,proto3" json:"replica,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -286,6 +289,13 @@ func (x *Invocation) GetRequiresInput() bool {
 		return x.RequiresInput
 	}
 	return false
+}
+
+func (x *Invocation) GetReplica() string {
+	if x != nil {
+		return x.Replica
+	}
+	return ""
 }
 
 // HostCallRequest runs a tool.
@@ -765,7 +775,8 @@ type isServeRequest_Kind interface {
 }
 
 type ServeRequest_Offer struct {
-	// Offers a tool. Names that are taken are refused with exists.
+	// Offers a tool. Several streams may offer one name, if they agree on exposed and override.
+	// A name that is taken otherwise is refused with exists.
 	Offer *HostTool `protobuf:"bytes,1,opt,name=offer,proto3,oneof"`
 }
 
@@ -776,7 +787,7 @@ type ServeRequest_Result struct {
 
 type ServeRequest_Withdraw struct {
 	// Takes back the tool of this name. Its running calls go on. The host answers with
-	// withdrawn, also where the stream offers no such tool. A host that doesn't set
+	// withdrawn, also where the stream offers no such tool, and sends no call of the tool after that. A host that doesn't set
 	// ServeResponse.withdraws ignores this.
 	Withdraw string `protobuf:"bytes,3,opt,name=withdraw,proto3,oneof"`
 }
@@ -879,7 +890,9 @@ type ServeResult struct {
 	// The result; empty with an error.
 	Payload []byte `protobuf:"bytes,2,opt,name=payload,proto3" json:"payload,omitempty"`
 	// Why it failed; unset when it didn't.
-	Error         *Error `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	Error *Error `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	// With an error: the function wasn't called, since the tool is withdrawn. Another stream may get the call.
+	Declined      bool `protobuf:"varint,4,opt,name=declined,proto3" json:"declined,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -935,6 +948,13 @@ func (x *ServeResult) GetError() *Error {
 	return nil
 }
 
+func (x *ServeResult) GetDeclined() bool {
+	if x != nil {
+		return x.Declined
+	}
+	return false
+}
+
 // ServeResponse comes from the host.
 type ServeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -949,7 +969,9 @@ type ServeResponse struct {
 	//	*ServeResponse_Withdrawn
 	Kind isServeResponse_Kind `protobuf_oneof:"kind"`
 	// Set with the answers to offers: the host reads ServeRequest.withdraw.
-	Withdraws     bool `protobuf:"varint,6,opt,name=withdraws,proto3" json:"withdraws,omitempty"`
+	Withdraws bool `protobuf:"varint,6,opt,name=withdraws,proto3" json:"withdraws,omitempty"`
+	// Set with offered: the name of this stream, for Invocation.replica.
+	Replica       string `protobuf:"bytes,7,opt,name=replica,proto3" json:"replica,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1041,6 +1063,13 @@ func (x *ServeResponse) GetWithdraws() bool {
 		return x.Withdraws
 	}
 	return false
+}
+
+func (x *ServeResponse) GetReplica() string {
+	if x != nil {
+		return x.Replica
+	}
+	return ""
 }
 
 type isServeResponse_Kind interface {
@@ -4672,7 +4701,7 @@ var File_snakepit_v1_host_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\n" +
-	"\x16snakepit/v1/host.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/deploy.proto\x1a\x17snakepit/v1/error.proto\x1a\x16snakepit/v1/lane.proto\x1a\x18snakepit/v1/policy.proto\x1a\x18snakepit/v1/worker.proto\"\xa0\x06\n" +
+	"\x16snakepit/v1/host.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/deploy.proto\x1a\x17snakepit/v1/error.proto\x1a\x16snakepit/v1/lane.proto\x1a\x18snakepit/v1/policy.proto\x1a\x18snakepit/v1/worker.proto\"\xba\x06\n" +
 	"\n" +
 	"Invocation\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x12\n" +
@@ -4706,7 +4735,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\fresumed_tool\x18\x15 \x01(\tR\vresumedTool\x12\x1a\n" +
 	"\bdeclared\x18\x16 \x01(\bR\bdeclared\x12#\n" +
 	"\rresumed_named\x18\x17 \x01(\bR\fresumedNamed\x12%\n" +
-	"\x0erequires_input\x18\x18 \x01(\bR\rrequiresInput\x1a;\n" +
+	"\x0erequires_input\x18\x18 \x01(\bR\rrequiresInput\x12\x18\n" +
+	"\areplica\x18\x19 \x01(\tR\areplica\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"d\n" +
@@ -4746,18 +4776,20 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\aexposed\x18\x02 \x01(\bR\aexposed\x12\x16\n" +
 	"\x06tables\x18\x03 \x01(\bR\x06tables\x12\x1a\n" +
 	"\boverride\x18\x04 \x01(\bR\boverride\x12\x1c\n" +
-	"\treturning\x18\x05 \x01(\bR\treturning\"a\n" +
+	"\treturning\x18\x05 \x01(\bR\treturning\"}\n" +
 	"\vServeResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12(\n" +
-	"\x05error\x18\x03 \x01(\v2\x12.snakepit.v1.ErrorR\x05error\"\xf0\x01\n" +
+	"\x05error\x18\x03 \x01(\v2\x12.snakepit.v1.ErrorR\x05error\x12\x1a\n" +
+	"\bdeclined\x18\x04 \x01(\bR\bdeclined\"\x8a\x02\n" +
 	"\rServeResponse\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x16.snakepit.v1.ServeCallH\x00R\x04call\x12\x18\n" +
 	"\x06cancel\x18\x02 \x01(\x04H\x00R\x06cancel\x12\x1a\n" +
 	"\aoffered\x18\x03 \x01(\tH\x00R\aoffered\x125\n" +
 	"\arefused\x18\x04 \x01(\v2\x19.snakepit.v1.OfferRefusedH\x00R\arefused\x12\x1e\n" +
 	"\twithdrawn\x18\x05 \x01(\tH\x00R\twithdrawn\x12\x1c\n" +
-	"\twithdraws\x18\x06 \x01(\bR\twithdrawsB\x06\n" +
+	"\twithdraws\x18\x06 \x01(\bR\twithdraws\x12\x18\n" +
+	"\areplica\x18\a \x01(\tR\areplicaB\x06\n" +
 	"\x04kind\"L\n" +
 	"\fOfferRefused\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12(\n" +

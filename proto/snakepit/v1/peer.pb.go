@@ -679,7 +679,9 @@ type PeerInvocation struct {
 	// The sessions of the calls that the call is nested in, that one's own included.
 	Ancestors []string `protobuf:"bytes,6,rep,name=ancestors,proto3" json:"ancestors,omitempty"`
 	// Those of these calls that run on workers, newest first, as far as they are known.
-	Callers       []*PeerCaller `protobuf:"bytes,7,rep,name=callers,proto3" json:"callers,omitempty"`
+	Callers []*PeerCaller `protobuf:"bytes,7,rep,name=callers,proto3" json:"callers,omitempty"`
+	// Invocation.replica of the innermost of these calls that has one.
+	Replica       string `protobuf:"bytes,8,opt,name=replica,proto3" json:"replica,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -761,6 +763,13 @@ func (x *PeerInvocation) GetCallers() []*PeerCaller {
 		return x.Callers
 	}
 	return nil
+}
+
+func (x *PeerInvocation) GetReplica() string {
+	if x != nil {
+		return x.Replica
+	}
+	return ""
 }
 
 // PeerServeToolResponse is a host tool's result.
@@ -1700,7 +1709,7 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"invocation\x18\x01 \x01(\v2\x1b.snakepit.v1.PeerInvocationR\n" +
 	"invocation\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12\x12\n" +
-	"\x04more\x18\x03 \x01(\bR\x04more\"\xb9\x02\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\"\xd3\x02\n" +
 	"\x0ePeerInvocation\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04tool\x18\x02 \x01(\tR\x04tool\x12\x18\n" +
@@ -1708,7 +1717,8 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\x12E\n" +
 	"\bmetadata\x18\x05 \x03(\v2).snakepit.v1.PeerInvocation.MetadataEntryR\bmetadata\x12\x1c\n" +
 	"\tancestors\x18\x06 \x03(\tR\tancestors\x121\n" +
-	"\acallers\x18\a \x03(\v2\x17.snakepit.v1.PeerCallerR\acallers\x1a;\n" +
+	"\acallers\x18\a \x03(\v2\x17.snakepit.v1.PeerCallerR\acallers\x12\x18\n" +
+	"\areplica\x18\b \x01(\tR\areplica\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"E\n" +

@@ -15,6 +15,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/internal/engine/sessions"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/identity"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -166,7 +167,7 @@ func (s *PeerServer) ServeTool(ss grpc.BidiStreamingServer[snakepitv1.PeerServeT
 	}
 	w := first.GetInvocation()
 	ctx := host.WithCallers(host.WithAncestors(ss.Context(), sessionIDs(w.GetAncestors())), callersFrom(w.GetCallers()))
-	result, err := engine.ServeTool(ctx, invocationFrom(w, payload))
+	result, err := engine.ServeTool(identity.WithReplica(ctx, w.GetReplica()), invocationFrom(w, payload))
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func placeOf(w *snakepitv1.PeerPlace) driver.Place {
 func peerInvocationOf(ctx context.Context, inv driver.Invocation) *snakepitv1.PeerInvocation {
 	return &snakepitv1.PeerInvocation{
 		Id: inv.ID, Tool: inv.Tool, Session: string(inv.Session), Epoch: inv.Epoch, Metadata: inv.Metadata,
-		Ancestors: stringIDs(host.Ancestors(ctx)), Callers: callersToWire(host.Callers(ctx)),
+		Ancestors: stringIDs(host.Ancestors(ctx)), Callers: callersToWire(host.Callers(ctx)), Replica: identity.ReplicaOf(ctx),
 	}
 }
 

@@ -28,9 +28,10 @@ type serveStream = grpc.BidiStreamingServer[snakepitv1.ServeRequest, snakepitv1.
 // the stream lives. This goroutine sends, and another one reads.
 func (a *api) Serve(ss serveStream) error {
 	c := &toolClient{
-		out: make(chan *snakepitv1.ServeResponse), disconnected: ss.Context().Done(),
+		out: make(chan *snakepitv1.ServeResponse), disconnected: make(chan struct{}), replica: a.engine.NewReplica(),
 		waiting: map[uint64]chan *snakepitv1.ServeResult{}, removes: map[string]func(){},
 	}
+	defer close(c.disconnected)
 	defer c.withdrawAll()
 	defer a.nesting.serve(&c.nesting)()
 	read := make(chan error, 1)
@@ -38,7 +39,7 @@ func (a *api) Serve(ss serveStream) error {
 	for {
 		select {
 		case r := <-c.out:
-			if err := ss.Send(r); err != nil {
+			if err := c.write(ss, r); err != nil {
 				return err
 			}
 		case err := <-read:
@@ -52,14 +53,41 @@ func (a *api) Serve(ss serveStream) error {
 // toolClient is a client that offers tools over a Serve stream.
 type toolClient struct {
 	out          chan *snakepitv1.ServeResponse // to the goroutine that sends
-	disconnected <-chan struct{}                // closed when the stream has ended
+	replica      string                         // its name among the clients that offer the same tools
+	disconnected chan struct{}                  // closed when the stream has ended
 	nesting      servedCalls
+	adding       sync.Mutex // held while the engine may know of a tool that removes lacks
 
 	mu      sync.Mutex // guards the fields below
 	next    uint64
 	waiting map[uint64]chan *snakepitv1.ServeResult
 	removes map[string]func() // withdraw the offered tools, by name
 	ended   bool              // withdrawAll was called
+}
+
+// write sends a message, but no call of a tool that is withdrawn: a client that has seen the withdrawal may leave at once.
+func (c *toolClient) write(ss serveStream, r *snakepitv1.ServeResponse) error {
+	call := r.GetCall()
+	if call == nil {
+		return ss.Send(r)
+	}
+	var err error
+	if c.offers(call.GetTool()) {
+		if err = ss.Send(r); err == nil {
+			return nil
+		}
+	}
+	c.answer(&snakepitv1.ServeResult{Id: call.GetId(), Declined: true})
+	return err
+}
+
+// offers reports whether the client offers a tool. It waits for an offer that the engine is taking.
+func (c *toolClient) offers(tool string) bool {
+	c.adding.Lock()
+	defer c.adding.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.removes[tool] != nil
 }
 
 // run reads the stream until it ends.
@@ -91,13 +119,15 @@ func (c *toolClient) offer(ctx context.Context, engine *host.Host, offer *snakep
 		refused := &snakepitv1.OfferRefused{Name: name, Error: errdefs.ToProto(err)}
 		return c.send(ctx, &snakepitv1.ServeResponse{Kind: &snakepitv1.ServeResponse_Refused{Refused: refused}, Withdraws: true})
 	}
-	return c.send(ctx, &snakepitv1.ServeResponse{Kind: &snakepitv1.ServeResponse_Offered{Offered: name}, Withdraws: true})
+	return c.send(ctx, &snakepitv1.ServeResponse{Kind: &snakepitv1.ServeResponse_Offered{Offered: name}, Withdraws: true, Replica: c.replica})
 }
 
 func (c *toolClient) add(engine *host.Host, offer *snakepitv1.HostTool) error {
+	c.adding.Lock()
+	defer c.adding.Unlock()
 	tool := toolOf(offer.GetTool())
 	remove, err := engine.Offer(host.HostTool{
-		Tool: tool, Exposed: offer.GetExposed(), Yields: !offer.GetOverride(), Returning: offer.GetReturning(),
+		Tool: tool, Exposed: offer.GetExposed(), Yields: !offer.GetOverride(), Returning: offer.GetReturning(), Replica: c.replica,
 		Func: func(ctx context.Context, args []byte) ([]byte, error) {
 			if !offer.GetTables() {
 				var err error
@@ -194,6 +224,9 @@ func (c *toolClient) call(ctx context.Context, tool string, args []byte) ([]byte
 }
 
 func resultOf(r *snakepitv1.ServeResult) ([]byte, error) {
+	if r.GetDeclined() {
+		return nil, errdefs.Wrap(errdefs.ToolNotFound, host.ErrNotBegun, "the tool was withdrawn")
+	}
 	if r.GetError() != nil {
 		return nil, errdefs.FromProto(r.GetError())
 	}
@@ -205,7 +238,7 @@ func (c *toolClient) register(tool string) (uint64, chan *snakepitv1.ServeResult
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.waiting) >= maxServing {
-		return 0, nil, errdefs.New(errdefs.QueueFull, "the client that offers %s has %d calls under way", tool, maxServing)
+		return 0, nil, errdefs.Wrap(errdefs.QueueFull, host.ErrNotBegun, "the client that offers %s has %d calls under way", tool, maxServing)
 	}
 	c.next++
 	answer := make(chan *snakepitv1.ServeResult, 1)
@@ -235,7 +268,7 @@ func (c *toolClient) send(ctx context.Context, r *snakepitv1.ServeResponse) erro
 	case c.out <- r:
 		return nil
 	case <-c.disconnected:
-		return errdefs.New(errdefs.ToolNotFound, "the client that offers the tool is gone")
+		return errdefs.Wrap(errdefs.ToolNotFound, host.ErrNotBegun, "the client that offers the tool is gone")
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}

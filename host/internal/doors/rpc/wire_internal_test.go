@@ -44,7 +44,7 @@ func TestEachFieldOfARequestReachesAnotherNode(t *testing.T) {
 		Tool: "t", Payload: []byte{1}, Pool: "p", Session: "s", MustExist: true, Idempotent: true, Stream: true, Input: true,
 		Metadata: map[string]string{"k": "v"}, Caller: "c", Priority: 1, Affinity: "home", Concurrent: true, Availability: "local",
 		Tables: true, Declared: true, CallID: "id", Named: true, Resumable: true, Skip: 1, ResumedTool: "r", ResumedNamed: true, Identity: "i",
-		Job: driver.JobStart, RequiresInput: true,
+		Job: driver.JobStart, RequiresInput: true, Replica: "r",
 	}
 	want := sent
 	// These are about the caller and the memory of the first node, and stay there.

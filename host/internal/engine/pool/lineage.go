@@ -78,6 +78,16 @@ func (l *Lineage) Metadata() map[string]string {
 	return *l.grant.ticket.metadata
 }
 
+// Replica returns the Request.Replica of the innermost call that has one and runs on a worker here, or "".
+func (l *Lineage) Replica() string {
+	for ; l != nil; l = l.parent {
+		if l.grant != nil && l.grant.ticket.replica != "" {
+			return l.grant.ticket.replica
+		}
+	}
+	return ""
+}
+
 // Holds reports whether g is the grant of one of the calls.
 func (l *Lineage) Holds(g *Grant) bool {
 	for ; l != nil; l = l.parent {

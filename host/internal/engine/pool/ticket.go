@@ -21,6 +21,7 @@ type Ticket struct {
 	call     string // the call's id
 	tool     string
 	caller   string
+	replica  string
 	line     *Lineage
 	metadata *map[string]string // of a call in a trace; nil: it's in none
 	// session and affinity are what the call asks for; empty: nothing.
@@ -61,6 +62,7 @@ func NewTicket(p *Pool, id string, r driver.Request, line *Lineage) *Ticket {
 		call:       id,
 		tool:       r.Tool,
 		caller:     r.Caller,
+		replica:    r.Replica,
 		line:       line,
 		isHook:     r.Tool == driver.HookRestore,
 		isReserved: driver.IsReserved(r.Tool),

@@ -22,6 +22,7 @@ type HostTool struct {
 	driver.Tool
 
 	Exposed, Yields, Returning bool
+	Replica                    string
 	Func                       func(ctx context.Context, args []byte) ([]byte, error)
 }
 
@@ -42,16 +43,19 @@ type HostTools struct {
 	changed func()  // called when a tool was added or removed; it doesn't block
 	others  Catalog // the tools that other nodes offer
 
-	mu     sync.RWMutex // guards the fields below
-	byName map[string]*HostTool
-	noted  map[*HostTool][]string // the pools that have a tool of the same name, as the log has said
+	mu           sync.RWMutex // guards the fields below
+	byName       map[string]*HostTool
+	replicas     map[string][]*replica // of the tools that clients offer, oldest first
+	replicaCount int                   // of all tools together
+	noted        map[string][]string   // the pools that have a tool of the same name, as the log has said
 }
 
 // NewHostTools makes a set of which workers may run limit tools at once.
 func NewHostTools(limit int, others Catalog, changed, onSameName func(), log hclog.Logger) *HostTools {
 	t := &HostTools{
-		log: log, running: make(chan struct{}, limit), byName: map[string]*HostTool{}, noted: map[*HostTool][]string{},
-		others: others, changed: changed, onSameName: onSameName,
+		log: log, running: make(chan struct{}, limit), byName: map[string]*HostTool{}, noted: map[string][]string{},
+		replicas: map[string][]*replica{},
+		others:   others, changed: changed, onSameName: onSameName,
 	}
 	t.BuiltIn(driver.Tool{Name: ListTool, Description: "Lists the hosts' tools that can be called from here.", Idempotent: true}, t.list)
 	return t
@@ -70,16 +74,23 @@ func (t *HostTools) Offer(tool HostTool) (remove func(), err error) {
 	tool.Description = strings.ToValidUTF8(tool.Description, "\uFFFD") // a list of tools with any other text can't be sent
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.byName[tool.Name] != nil {
-		return nil, errdefs.New(errdefs.Exists, "a host tool %s is there already", tool.Name)
-	}
-	if len(t.byName) >= maxHostTools {
+	if t.byName[tool.Name] == nil && len(t.byName) >= maxHostTools {
 		return nil, errdefs.New(errdefs.RateLimited, "%d host tools are offered already", maxHostTools)
+	}
+	if tool.Replica != "" && !toolhints.IsRelay(tool.Name) { // A relay leads to one MCP server.
+		return t.addReplica(tool)
+	}
+	if t.byName[tool.Name] != nil {
+		return nil, errTaken(tool.Name)
 	}
 	added := &tool
 	t.byName[tool.Name] = added
 	t.changed()
 	return func() { t.remove(added) }, nil
+}
+
+func errTaken(name string) *errdefs.Error {
+	return errdefs.New(errdefs.Exists, "a host tool %s is there already", name)
 }
 
 func (t *HostTool) validate() error {
@@ -101,10 +112,16 @@ func (t *HostTools) remove(tool *HostTool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.byName[tool.Name] == tool {
-		delete(t.byName, tool.Name)
-		delete(t.noted, tool)
-		t.changed()
+		t.forget(tool.Name)
 	}
+}
+
+// forget frees a name. The mutex is held.
+func (t *HostTools) forget(name string) {
+	delete(t.byName, name)
+	delete(t.replicas, name)
+	delete(t.noted, name)
+	t.changed()
 }
 
 // Find returns nil if there is no such tool.
@@ -163,9 +180,9 @@ func (t *HostTools) NoteSameName(tool *HostTool, p *pool.Pool) {
 func (t *HostTools) noteOnce(tool *HostTool, pool string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.byName[tool.Name] != tool || slices.Contains(t.noted[tool], pool) {
+	if t.byName[tool.Name] != tool || slices.Contains(t.noted[tool.Name], pool) {
 		return false
 	}
-	t.noted[tool] = append(t.noted[tool], pool)
+	t.noted[tool.Name] = append(t.noted[tool.Name], pool)
 	return true
 }

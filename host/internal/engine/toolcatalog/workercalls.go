@@ -24,26 +24,22 @@ func (t *HostTools) Exposes(name string) bool {
 	return tool != nil && tool.Exposed
 }
 
-// Serve runs an exposed tool for a worker.
-func (t *HostTools) Serve(ctx context.Context, name string, args []byte) ([]byte, error) {
+// Serve runs an exposed tool for a worker. If the tool hasn't begun, another node may take the call.
+func (t *HostTools) Serve(ctx context.Context, name string, args []byte) (result []byte, hasBegun bool, err error) {
 	tool, err := t.claim(name)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	defer t.unclaim()
-	return t.run(ctx, tool, args)
+	result, err = t.run(ctx, tool, args)
+	return result, !tool.HasNotBegun(err), err
 }
 
 // ServePeer is Serve for a worker of another node. That node would try the next node after a refusal, so
 // the refusal of a call that the tool has made itself says that the tool may have run.
 func (t *HostTools) ServePeer(ctx context.Context, name string, args []byte) ([]byte, error) {
-	tool, err := t.claim(name)
-	if err != nil {
-		return nil, err
-	}
-	defer t.unclaim()
-	result, err := t.run(ctx, tool, args)
-	if err != nil && calls.MayTryNextNode(err) {
+	result, hasBegun, err := t.Serve(ctx, name, args)
+	if hasBegun && err != nil && calls.MayTryNextNode(err) {
 		err = calls.HasBegun(err)
 	}
 	return result, err

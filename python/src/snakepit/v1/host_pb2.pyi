@@ -12,7 +12,7 @@ from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Map
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class Invocation(_message.Message):
-    __slots__ = ("tool", "pool", "session", "must_exist", "idempotent", "content_type", "metadata", "caller", "priority", "affinity", "concurrent", "availability", "tables", "parent", "timeout_us", "other_nodes", "call_id", "named", "resumable", "skip", "resumed_tool", "declared", "resumed_named", "requires_input")
+    __slots__ = ("tool", "pool", "session", "must_exist", "idempotent", "content_type", "metadata", "caller", "priority", "affinity", "concurrent", "availability", "tables", "parent", "timeout_us", "other_nodes", "call_id", "named", "resumable", "skip", "resumed_tool", "declared", "resumed_named", "requires_input", "replica")
     class MetadataEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -44,6 +44,7 @@ class Invocation(_message.Message):
     DECLARED_FIELD_NUMBER: _ClassVar[int]
     RESUMED_NAMED_FIELD_NUMBER: _ClassVar[int]
     REQUIRES_INPUT_FIELD_NUMBER: _ClassVar[int]
+    REPLICA_FIELD_NUMBER: _ClassVar[int]
     tool: str
     pool: str
     session: str
@@ -68,7 +69,8 @@ class Invocation(_message.Message):
     declared: bool
     resumed_named: bool
     requires_input: bool
-    def __init__(self, tool: _Optional[str] = ..., pool: _Optional[str] = ..., session: _Optional[str] = ..., must_exist: bool = ..., idempotent: bool = ..., content_type: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ..., caller: _Optional[str] = ..., priority: _Optional[int] = ..., affinity: _Optional[str] = ..., concurrent: bool = ..., availability: _Optional[str] = ..., tables: bool = ..., parent: _Optional[str] = ..., timeout_us: _Optional[int] = ..., other_nodes: bool = ..., call_id: _Optional[str] = ..., named: bool = ..., resumable: bool = ..., skip: _Optional[int] = ..., resumed_tool: _Optional[str] = ..., declared: bool = ..., resumed_named: bool = ..., requires_input: bool = ...) -> None: ...
+    replica: str
+    def __init__(self, tool: _Optional[str] = ..., pool: _Optional[str] = ..., session: _Optional[str] = ..., must_exist: bool = ..., idempotent: bool = ..., content_type: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ..., caller: _Optional[str] = ..., priority: _Optional[int] = ..., affinity: _Optional[str] = ..., concurrent: bool = ..., availability: _Optional[str] = ..., tables: bool = ..., parent: _Optional[str] = ..., timeout_us: _Optional[int] = ..., other_nodes: bool = ..., call_id: _Optional[str] = ..., named: bool = ..., resumable: bool = ..., skip: _Optional[int] = ..., resumed_tool: _Optional[str] = ..., declared: bool = ..., resumed_named: bool = ..., requires_input: bool = ..., replica: _Optional[str] = ...) -> None: ...
 
 class HostCallRequest(_message.Message):
     __slots__ = ("invocation", "payload")
@@ -145,30 +147,34 @@ class HostTool(_message.Message):
     def __init__(self, tool: _Optional[_Union[_worker_pb2.Tool, _Mapping]] = ..., exposed: bool = ..., tables: bool = ..., override: bool = ..., returning: bool = ...) -> None: ...
 
 class ServeResult(_message.Message):
-    __slots__ = ("id", "payload", "error")
+    __slots__ = ("id", "payload", "error", "declined")
     ID_FIELD_NUMBER: _ClassVar[int]
     PAYLOAD_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
+    DECLINED_FIELD_NUMBER: _ClassVar[int]
     id: int
     payload: bytes
     error: _error_pb2.Error
-    def __init__(self, id: _Optional[int] = ..., payload: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ...) -> None: ...
+    declined: bool
+    def __init__(self, id: _Optional[int] = ..., payload: _Optional[bytes] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., declined: bool = ...) -> None: ...
 
 class ServeResponse(_message.Message):
-    __slots__ = ("call", "cancel", "offered", "refused", "withdrawn", "withdraws")
+    __slots__ = ("call", "cancel", "offered", "refused", "withdrawn", "withdraws", "replica")
     CALL_FIELD_NUMBER: _ClassVar[int]
     CANCEL_FIELD_NUMBER: _ClassVar[int]
     OFFERED_FIELD_NUMBER: _ClassVar[int]
     REFUSED_FIELD_NUMBER: _ClassVar[int]
     WITHDRAWN_FIELD_NUMBER: _ClassVar[int]
     WITHDRAWS_FIELD_NUMBER: _ClassVar[int]
+    REPLICA_FIELD_NUMBER: _ClassVar[int]
     call: ServeCall
     cancel: int
     offered: str
     refused: OfferRefused
     withdrawn: str
     withdraws: bool
-    def __init__(self, call: _Optional[_Union[ServeCall, _Mapping]] = ..., cancel: _Optional[int] = ..., offered: _Optional[str] = ..., refused: _Optional[_Union[OfferRefused, _Mapping]] = ..., withdrawn: _Optional[str] = ..., withdraws: bool = ...) -> None: ...
+    replica: str
+    def __init__(self, call: _Optional[_Union[ServeCall, _Mapping]] = ..., cancel: _Optional[int] = ..., offered: _Optional[str] = ..., refused: _Optional[_Union[OfferRefused, _Mapping]] = ..., withdrawn: _Optional[str] = ..., withdraws: bool = ..., replica: _Optional[str] = ...) -> None: ...
 
 class OfferRefused(_message.Message):
     __slots__ = ("name", "error")
