@@ -46,7 +46,8 @@ func Local() CallOption { return func(o *CallOptions) { o.Availability = "local"
 func Affinity(affinity string) CallOption { return func(o *CallOptions) { o.Affinity = affinity } }
 
 // As sets the call's queue name, of at most 256 bytes. A pool shares its slots fairly among queue
-// names, however many calls each has waiting. Without it each session has a queue name, and so has
+// names, however many calls each has waiting, and in a full queue the name with the most calls gives way.
+// Without it each session has a queue name, and so has
 // each connection of host/client. The calls of a token always have the token's name.
 func As(caller string) CallOption { return func(o *CallOptions) { o.Caller = caller } }
 

@@ -187,7 +187,7 @@ func scheduleKnobs() []Knob {
 	return []Knob{
 		{
 			Name: "queue_size", Aliases: []Alias{{"pool_max_queue_size", Own}, {"max_queue_size", Own}}, Kind: Int, Default: written(defaults.QueueSize), Min: "0", Max: "1000000", Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "How many calls may wait for a worker. Further calls fail with queue_full.",
+			Text: "How many calls may wait for a worker. In a full queue, the newest call of the queue name with the most waiting calls fails with queue_full.",
 			slot: in(func(s *Settings) *int { return &s.QueueSize }),
 		},
 		{

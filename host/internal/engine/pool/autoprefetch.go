@@ -111,7 +111,7 @@ func (a *autoPrefetch) backOff() {
 // prefetchDepth is how many calls a worker may have beyond its slots.
 func (p *Pool) prefetchDepth(m *Member) int {
 	fixed := p.Config().Prefetch
-	if fixed > 0 || m.busy == 0 || m.revocable < m.busy || m.stalled {
+	if fixed > 0 || m.busy == 0 || m.revocable < m.busy || m.stalled || p.holdsEnough() {
 		return fixed
 	}
 	return p.auto.depth()
@@ -122,8 +122,11 @@ func (p *Pool) mayPrefetch(t *Ticket) bool {
 	if p.Config().Prefetch > 0 {
 		return true
 	}
-	return t.revocable && p.queued() < p.Config().QueueSize
+	return t.revocable && p.queued() < p.Config().QueueSize && !p.holdsEnough()
 }
+
+// holdsEnough reports whether half of QueueSize waits in workers. Those calls can't give way in a full queue.
+func (p *Pool) holdsEnough() bool { return 2*p.auto.held >= p.Config().QueueSize }
 
 // queued is how many calls count against QueueSize.
 func (p *Pool) queued() int { return p.waiting + p.auto.held }

@@ -37,6 +37,7 @@ func (p *Pool) noteWait(w *waiter) error {
 // forgetWait undoes noteWait and noteArrival for a waiter that has left the queue.
 func (p *Pool) forgetWait(w *waiter) {
 	w.isQueued = false
+	w.ticket.waiter = nil
 	p.movers.Remove(&w.mover)
 	p.arrivals.Remove(&w.order)
 	p.auto.countWaiter(w.ticket, -1)

@@ -309,6 +309,7 @@ func (p *Pool) enqueue(at Placement, t *Ticket) (*waiter, error) {
 	}
 	q.Push(&w.entry)
 	t.hasQueued, w.isQueued = true, true
+	t.waiter = w
 	if t.move != nil {
 		w.sawFree = p.workerForMove() != nil
 	}

@@ -145,6 +145,8 @@ func (t *Ticket) AwaitSearch(ctx context.Context, over <-chan struct{}) error {
 			return nil
 		case <-ctx.Done():
 			return errdefs.Ended(ctx, "while it waited for a worker of pool "+t.pool.name)
+		case <-t.Displaced():
+			return t.GaveWay()
 		case <-expired:
 			if !t.renewForStart() {
 				return t.pool.queueTimeout(nil)

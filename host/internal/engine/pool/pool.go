@@ -62,6 +62,7 @@ type Pool struct {
 	full           fairqueue.Fifo[*Member]  // workers that have room for prefetched calls alone
 	queue          fairqueue.Queue[*waiter] // calls that take any worker
 	waiting        int                      // calls with a ticket: in a queue, or waiting for their session's turn
+	holders        holders                  // those calls
 	stalled        int                      // calls that hold a slot while calls of their own wait for one
 	ready          int
 	readySlots     int // slots of the ready workers

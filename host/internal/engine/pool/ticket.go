@@ -32,6 +32,10 @@ type Ticket struct {
 	leaseOver <-chan struct{} // closed when another node may own it; nil: never
 
 	held bool // it counts in Pool.waiting, whose mutex guards it
+	// While the ticket is held, place is its link in Pool.holders, and waiter is its call in a queue for a slot, if it's in one.
+	place     fairqueue.Link[*Ticket]
+	waiter    *waiter
+	displaced chan struct{} // closed when the call has to give way; nil: it has waited for nothing but a slot
 	// served says that the call has had its turn, but its worker was dead. The call goes to the
 	// front of its flow.
 	served     bool
@@ -111,11 +115,12 @@ func (t *Ticket) take() error {
 	if t.held {
 		return nil
 	}
-	if t.pool.queued() >= t.pool.Config().QueueSize && !t.revoked {
+	if t.pool.queued() >= t.pool.Config().QueueSize && !t.revoked && !t.pool.displaceFor(t) {
 		return t.pool.withSlotsHint(errdefs.New(errdefs.QueueFull, "%d calls wait for pool %s already", t.pool.queued(), t.pool.name))
 	}
 	t.held = true
 	t.pool.waiting++
+	t.pool.holders.add(t)
 	return nil
 }
 
@@ -124,13 +129,15 @@ func (t *Ticket) drop() {
 	if t.held {
 		t.held = false
 		t.pool.waiting--
+		t.pool.holders.remove(t)
 	}
 }
 
-// Wait counts the call as waiting, or fails with queue_full.
+// Wait counts the call as waiting, or fails with queue_full. The caller then also waits for Displaced.
 func (t *Ticket) Wait() error {
 	t.pool.mu.Lock()
 	defer t.pool.mu.Unlock()
+	t.displaced = make(chan struct{})
 	return t.take()
 }
 

@@ -167,6 +167,8 @@ func (x *expiry) awaitStep(ctx context.Context, done <-chan struct{}, tk *pool.T
 	select {
 	case <-done:
 		return nil
+	case <-tk.Displaced():
+		return tk.GaveWay()
 	case <-tk.Expired():
 		return errdefs.New(errdefs.QueueTimeout, "the expired session of its id wasn't closed within %s", tk.Timeout())
 	case <-ctx.Done():

@@ -54,6 +54,8 @@ func (s *Entry) awaitTurn(ctx context.Context, t *pool.Ticket, w *turnWaiter) (e
 			err = errdefs.Ended(ctx, "while it waited for its session's turn")
 		case <-w.leaseOver:
 			err = driver.NoLease()
+		case <-t.Displaced():
+			err = t.GaveWay()
 		case <-t.Expired():
 			if !t.RenewForSandboxes() {
 				err = s.waitedTooLong(t)
