@@ -19,8 +19,9 @@ import (
 // a pgx.Tx in the database of the host's job_database. Its user needs USAGE on the schema snakepit, SELECT on snakepit.store,
 // and INSERT on snakepit.inbox. The schema is snakepit_jobs if a role was named snakepit when the store was made.
 //
-// The host c checks the job now, and a delay counts from the commit. The returned job can be asked about after the commit. If
-// another job gets its id before that, this one fails with conflict under a longer id, which [snakepit.Jobs] lists.
+// The host c checks the tool, the arguments and the plan now. It needs no connection to the database for that. A delay counts from
+// the commit, and the returned job can be asked about after the commit. If a different job has the id then, this job fails with
+// conflict under a longer id, which [snakepit.Jobs] lists. It also fails if a job that it needs is missing then. No quota refuses it.
 //
 // Errors: those of Submit; invalid_config if tx is in another database. After an error, roll tx back.
 func SubmitTx(ctx context.Context, tx any, c snakepit.Caller, tool string, in any, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {

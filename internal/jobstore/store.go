@@ -90,8 +90,9 @@ type Store interface {
 type Jobs interface {
 	// Submit returns when the job is on disk. Errors: invalid_arguments for its plan, conflict, rate_limited.
 	Submit(ctx context.Context, job New) (jobwire.Job, error)
-	// Prepare checks a job as Submit does, for a program's own transaction.
-	Prepare(ctx context.Context, job New) (jobwire.Prepared, error)
+	// Prepare checks a job for a program's own transaction. It doesn't ask the database, since that transaction may hold the last
+	// connection of a pooler. So the job's id and its needs are checked after the commit, and no quota refuses the job.
+	Prepare(job New) (jobwire.Prepared, error)
 	Get(ctx context.Context, id string) (jobwire.Job, error)
 	// Await blocks until a job has an outcome, and returns its result or its error. It calls see with the job at each look, also
 	// at the last, and ends with its error.

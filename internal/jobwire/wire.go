@@ -24,7 +24,7 @@ const (
 	// Defer is Submit for a call that its door can make instead. It stores nothing, and answers with a [Job] without an ID,
 	// if the host has no store or a call has the id.
 	Defer Op = "defer"
-	// Prepare checks Request.Job as Submit does, stores nothing, and answers with a [Prepared].
+	// Prepare checks Request.Job without the database, stores nothing, and answers with a [Prepared].
 	Prepare Op = "prepare"
 	// Get answers with a [Job].
 	Get Op = "get"

@@ -14,28 +14,18 @@ import (
 const InsertPrepared = "INSERT INTO %[1]s.inbox (id, record) SELECT $1, $2 FROM %[1]s.store WHERE owner = $3"
 
 // Prepare implements jobstore.Jobs.
-func (s *store) Prepare(ctx context.Context, n jobstore.New) (jobwire.Prepared, error) {
+func (s *store) Prepare(n jobstore.New) (jobwire.Prepared, error) {
 	if !s.db.IsShared {
 		e := errdefs.New(errdefs.InvalidConfig, "this host keeps its jobs in SQLite, so no transaction of PostgreSQL can submit one")
 		e.Path, e.Hint = "job_database", "set the knob job_database to the program's database"
 		return jobwire.Prepared{}, e
 	}
-	r, err := recordOf(n, s.clock.now())
+	now := s.clock.now()
+	r, err := recordOf(n, now)
 	if err != nil {
 		return jobwire.Prepared{}, err
 	}
-	described, err := s.withRoom(ctx, r, s.try)
-	return jobwire.Prepared{Job: described, Schema: s.db.schema, Store: s.cfg.Owner, Key: r.ID, Record: seal(r, nil)}, err
-}
-
-// try describes the job that a record would make, or repeats.
-func (s *store) try(ctx context.Context, r record) (jobwire.Job, error) {
-	return s.changeJob(ctx, r.step(), func(_ context.Context, c *change) (job, error) {
-		if found, err := c.check(r, true); found.exists() || err != nil {
-			return found, err
-		}
-		return r.job(0, c.now), nil
-	})
+	return jobwire.Prepared{Job: r.job(0, now).describe(), Schema: s.db.schema, Store: s.cfg.Owner, Key: r.ID, Record: seal(r, nil)}, nil
 }
 
 // emptyInbox moves the jobs that programs have committed so far to the table job.
@@ -101,7 +91,7 @@ func (s *store) readInbox(ctx context.Context, last int64) (*step, error) {
 	return st, nil
 }
 
-// addCommitted can't refuse a job. If another job has got its id meanwhile, it fails under a longer id, and can be retried. It
+// addCommitted can't refuse a job. If another job has its id, it fails under a longer id, and can be retried. It
 // fails for good if a job that it needs is missing.
 func (c *change) addCommitted(ctx context.Context, r record) error {
 	found, refusal := c.repeatedBy(r)
@@ -112,7 +102,7 @@ func (c *change) addCommitted(ctx context.Context, r record) error {
 	if refusal != nil {
 		r.ID = withSuffix(r.ID)
 	}
-	if missing := c.checkNeeds(r, false); missing != nil {
+	if missing := c.checkNeeds(r); missing != nil {
 		r.Needs, r.Detail.Needs.Total, r.Detail.Needs.Lost, refusal = nil, 0, 1, missing
 	}
 	j, err := c.add(ctx, r)

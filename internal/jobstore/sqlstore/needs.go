@@ -84,12 +84,9 @@ func (c *change) noteMove(former, j job) {
 }
 
 // checkNeeds refuses a record that names a job which it can't need. A program's transaction may store those jobs itself.
-func (c *change) checkNeeds(r record, mayBeMissing bool) error {
+func (c *change) checkNeeds(r record) error {
 	for _, id := range r.Needs {
 		switch j := c.withID(id); {
-		case id == r.ID:
-			return refusePlan("a job can't need the job that it replaces, or itself")
-		case !j.exists() && mayBeMissing:
 		case !j.exists() || j.owner != r.Owner || j.unreadable != nil:
 			e := errdefs.New(errdefs.CallNotFound, "the job needs %q, and its caller has no such job; it wasn't stored", names.Cut(id))
 			e.Hint = "submit the needed jobs first, and name them by the ids that their submissions return; a tool with a session can name only that session's ids"

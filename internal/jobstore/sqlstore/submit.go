@@ -36,6 +36,9 @@ func recordOf(n jobstore.New, now int64) (record, error) {
 			return record{}, errdefs.New(errdefs.InvalidArguments, "the id, the session and the caller of a job can't have a NUL: %q", names.Cut(name))
 		}
 	}
+	if slices.Contains(n.Plan.Needs, n.ID) {
+		return record{}, refusePlan("a job can't need the job that it replaces, or itself")
+	}
 	p, err := planOf(n, now)
 	d := detail{Plan: p, Tool: n.Plan.Tool, Session: n.Plan.Session, Digest: n.Digest, Created: now, Nonce: rand.Text(), CallSize: int64(len(n.Call))}
 	d.IsDeclared, d.IsDeferred, d.Yields = n.IsDeclared, n.IsDeferred, n.Yields
@@ -63,13 +66,8 @@ func (s *store) Submit(ctx context.Context, n jobstore.New) (jobwire.Job, error)
 	if err != nil {
 		return jobwire.Job{}, err
 	}
-	return s.withRoom(ctx, r, s.submit)
-}
-
-// withRoom repeats an action for as long as old records can give way to it.
-func (s *store) withRoom(ctx context.Context, r record, act func(context.Context, record) (jobwire.Job, error)) (jobwire.Job, error) {
-	for {
-		described, err := act(ctx, r)
+	for { // Old records give way to the job, as long as there are any.
+		described, err := s.submit(ctx, r)
 		isFull := errors.Is(err, errOwnBytes) || errors.Is(err, errAllBytes)
 		if !isFull || !s.makeRoom(ctx, r.Owner, errors.Is(err, errAllBytes)) {
 			return described, err
@@ -79,7 +77,7 @@ func (s *store) withRoom(ctx context.Context, r record, act func(context.Context
 
 func (s *store) submit(ctx context.Context, r record) (jobwire.Job, error) {
 	store := func(ctx context.Context, c *change) (job, error) {
-		found, err := c.check(r, false)
+		found, err := c.check(r)
 		switch {
 		case err != nil:
 			return found, err
@@ -105,11 +103,11 @@ func (s *store) submit(ctx context.Context, r record) (jobwire.Job, error) {
 }
 
 // check returns the job that a record repeats, or refuses the record.
-func (c *change) check(r record, isForInbox bool) (repeated job, err error) {
+func (c *change) check(r record) (repeated job, err error) {
 	if found, err := c.repeatedBy(r); found.exists() || err != nil {
 		return found, err
 	}
-	if err := c.checkNeeds(r, isForInbox); err != nil {
+	if err := c.checkNeeds(r); err != nil {
 		return job{}, err
 	}
 	more := r.job(1, c.now).usage()

@@ -59,6 +59,31 @@ func TestJobOfATransactionExistsOnlyIfThatCommits(t *testing.T) {
 	}
 }
 
+// The transaction locks the host out of its tables, as the last connection of a pooler would.
+func TestSubmitTxReturnsWhileTheHostCannotUseItsDatabase(t *testing.T) {
+	slow.System(t)
+	t.Parallel()
+	server := testpostgres.Start(t)
+	r := newRig(t, "job_database="+server.URL(), "session_ttl=1h")
+	r.cfg.Jobs = postgres.Driver()
+	c := r.start().dial(r.Socket())
+	r.wantText(r.submit(c, "add", args{"item": "a"}, snakepit.Plan{}, snakepit.Session("s")), "a")
+	conn, err := pgx.Connect(t.Context(), server.URL())
+	r.must(err)
+	defer conn.Close(t.Context())
+	tx, err := conn.Begin(t.Context())
+	r.must(err)
+	_, err = tx.Exec(t.Context(), "LOCK TABLE snakepit.store, snakepit.job")
+	r.must(err)
+
+	job, err := postgres.SubmitTx(t.Context(), tx, c, "add", args{"item": "b"}, snakepit.Plan{After: time.Millisecond}, snakepit.Session("s"))
+	r.must(err)
+	_, err = postgres.SubmitTx(t.Context(), tx, c, "add", args{"misspelt": "c"}, snakepit.Plan{})
+	r.wantError(err, errdefs.InvalidArguments, "misspelt")
+	r.must(tx.Commit(t.Context()))
+	r.wantText(job, "ab")
+}
+
 func TestCallsGoOnWhileTheDatabaseIsAwayAndItsURLStaysSecret(t *testing.T) {
 	slow.System(t)
 	server := testpostgres.Start(t)

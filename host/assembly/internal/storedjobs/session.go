@@ -101,13 +101,18 @@ func (l *Layer) bindSession(ctx context.Context, n *jobstore.New, call *storedCa
 		ttl = sessions.RecordedTerms(record).WithData()
 	}
 	call.Opened, n.SessionTTL, n.SessionLeft = jobwire.Micros(record.OpenedAt), ttl, ttl
-	if isForLater := n.Plan.At != 0 || n.Plan.After > 0 || n.Plan.Cron != ""; !isForLater || ttl == 0 {
-		return nil
+	return nil
+}
+
+// noteSessionLeft tells a job for later how long its session has left.
+func (l *Layer) noteSessionLeft(ctx context.Context, n *jobstore.New) {
+	if isForLater := n.Plan.At != 0 || n.Plan.After > 0 || n.Plan.Cron != ""; !isForLater || n.SessionTTL == 0 {
+		return
 	}
-	if d, err := l.cfg.Engine.SessionDetails(ctx, id); err == nil && !d.ExpiresAt.IsZero() { // A session in a call has its whole TTL.
+	d, err := l.cfg.Engine.SessionDetails(ctx, driver.SessionID(n.Plan.Session))
+	if err == nil && !d.ExpiresAt.IsZero() { // A session in a call has its whole TTL.
 		n.SessionLeft = max(time.Until(d.ExpiresAt), 0)
 	}
-	return nil
 }
 
 func isGone(err error) bool {

@@ -41,7 +41,7 @@ func (l *Layer) submit(ctx context.Context, r request) (any, error) {
 		return nil, err
 	}
 	if r.Op == jobwire.Prepare {
-		prepared, err := store.Prepare(ctx, job)
+		prepared, err := store.Prepare(job)
 		prepared.Job = l.view(r.caller, prepared.Job)
 		return prepared, err
 	}
@@ -112,6 +112,9 @@ func (l *Layer) check(ctx context.Context, r request) (n jobstore.New, err error
 	if call.Call.Session != "" && target.Pool != "" {
 		if err := l.bindSession(ctx, &n, &call, target); err != nil {
 			return n, err
+		}
+		if r.Op != jobwire.Prepare { // A session's expiry depends on its jobs, so this may ask the database.
+			l.noteSessionLeft(ctx, &n)
 		}
 	}
 	n.Call = call.encode()
