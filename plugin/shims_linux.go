@@ -173,6 +173,7 @@ func (s *shims) startPair() (*shim.Client, error) {
 
 func (s *shims) startError(err error) error {
 	e := errdefs.Wrap(errdefs.StartFailed, err, "start the shim, the process that keeps the workers")
+	e.Hint = "the shim runs this program's binary, so the initializer of one of its packages may have failed there: see `snakepit manual go-sdk`"
 	if s.cfg.Isolated && os.Geteuid() != 0 { // the guard meets the refusal, and this process sees only its end
 		e.Hint = "isolation: pidns needs root or CAP_SYS_ADMIN"
 	}

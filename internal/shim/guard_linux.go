@@ -44,6 +44,7 @@ func runGuard(args []string) int {
 	if err != nil {
 		return logError(err)
 	}
+	leaveWorkingFolder() // only now, since the program's initializers run there in the shim too
 	for _, fd := range []int{connFD, listenerFD} {
 		_ = unix.Close(fd) // they are the shim's now, and must close when the shim ends
 	}
@@ -139,7 +140,14 @@ func harden() error {
 	if err := unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{}); err != nil {
 		return fmt.Errorf("forbid core dumps: %w", err)
 	}
-	return os.Chdir("/")
+	return nil
+}
+
+// leaveWorkingFolder lets the file system of the host's working folder be unmounted while the pair lives.
+func leaveWorkingFolder() {
+	if err := os.Chdir("/"); err != nil {
+		_ = logError(err)
+	}
 }
 
 // startShim executes this binary as the shim. It returns the writing end of a pipe, which the

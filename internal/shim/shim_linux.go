@@ -69,6 +69,7 @@ type shim struct {
 
 // runShim is the shim's main. It returns when nothing is left to keep.
 func runShim() int {
+	leaveWorkingFolder()
 	debug.SetGCPercent(25) // keeps the process small
 	if err := harden(); err != nil {
 		return logError(err)

@@ -26,7 +26,7 @@ type Config struct {
 	Dir      string // holds its socket and lock; a short path, 0700
 	Instance string // the host instance that owns its workers; a later host must name the same
 	Isolated bool   // the workers get a PID namespace; that needs CAP_SYS_ADMIN
-	// Errors is where guard and shim write what goes wrong with them. If it's nil, they write it nowhere.
+	// Errors gets what guard and shim print. If it's nil, that is kept only for the error of Start.
 	Errors *os.File
 	Settings
 }
@@ -42,7 +42,13 @@ func Start(cfg Config) (c *Client, wait func() error, err error) {
 		return nil, nil, err
 	}
 	defer p.close()
+	printed, err := openPairOutput(cfg.Errors)
+	if err != nil {
+		return nil, nil, errors.Join(err, p.ours.Close(), os.Remove(socket))
+	}
+	defer printed.close()
 	cmd := p.guard(cfg)
+	cmd.Stdout, cmd.Stderr = printed.file, printed.file
 	if err := cmd.Start(); err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("start the guard: %w", err), p.ours.Close(), os.Remove(socket))
 	}
@@ -54,7 +60,7 @@ func Start(cfg Config) (c *Client, wait func() error, err error) {
 		_ = cmd.Process.Kill() // it may have ended
 		_ = cmd.Wait()         // it was killed
 		_ = os.Remove(socket)  // the guard may have removed it
-		return nil, nil, fmt.Errorf("start the shim: %w", err)
+		return nil, nil, fmt.Errorf("start the shim: %w%s", err, printed.quote())
 	}
 	return c, cmd.Wait, nil
 }
@@ -103,15 +109,16 @@ func (p *parts) guard(cfg Config) *exec.Cmd {
 	if cfg.Isolated {
 		cmd.Args[2] = isolatedArg
 	}
-	cmd.Env = []string{
-		"GOTRACEBACK=single", "GOMAXPROCS=2", "GOCOVERDIR=" + os.Getenv("GOCOVERDIR"), "GORACE=" + os.Getenv("GORACE"),
-	}
-	if cfg.Errors != nil { // without it, exec.Cmd uses /dev/null
-		cmd.Stderr = cfg.Errors
-	}
+	cmd.Env = pairEnvironment()
 	cmd.ExtraFiles = []*os.File{p.theirs, p.listener, p.lock}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	return cmd
+}
+
+// pairEnvironment is the program's environment, since some of the program's packages are initialized in guard and shim. The pair keeps
+// its own settings of Go's runtime, and is no worker even if its host descends from one.
+func pairEnvironment() []string {
+	return append(os.Environ(), "GOTRACEBACK=single", "GOMAXPROCS=2", "GOGC=100", "GOMEMLIMIT=off", "GODEBUG=", tokenVariable+"=")
 }
 
 func (p *parts) takeConn() (*net.UnixConn, error) {
