@@ -38,7 +38,7 @@ func TestLargestQueueNameGivesWayInAFullQueue(t *testing.T) {
 					req.Tool = "quick"
 					for i := range count {
 						calls.Go(func() {
-							if err := <-r.start(r.Context(), req); err != nil {
+							if _, err := r.do(r.Context(), req); err != nil {
 								r.wantRan(r.wantReason(err, errdefs.QueueFull), false)
 								mu.Lock()
 								defer mu.Unlock()
@@ -70,7 +70,7 @@ func TestTenfoldFloodRefusesNoCallOfAnotherQueueName(t *testing.T) {
 		defer flood.Wait()
 		flood.Go(func() {
 			for range 2000 {
-				flood.Go(func() { <-r.start(r.Context(), driver.Request{Tool: "quick", Caller: "big"}) })
+				flood.Go(func() { _, _ = r.do(r.Context(), driver.Request{Tool: "quick", Caller: "big"}) })
 				time.Sleep(500 * time.Microsecond)
 			}
 		})
