@@ -101,6 +101,18 @@ func (r memoryRegistry) CopySession(ctx context.Context, from driver.SessionID, 
 	return r.node.callerCopy(o.Session), nil
 }
 
+// SetPool implements checkpoint.Registry.
+func (r memoryRegistry) SetPool(ctx context.Context, id driver.SessionID, epoch uint64, pool string) (driver.Session, error) {
+	if err := driver.ValidateSessionID(id); err != nil {
+		return driver.Session{}, err
+	}
+	o, err := r.node.propose(ctx, tables.SetSessionPool(id, epoch, pool))
+	if err != nil {
+		return driver.Session{}, err
+	}
+	return r.node.callerCopy(o.Session), nil
+}
+
 // rowOf leaves out the owner on a sole host, as Node.callerCopy does.
 func (r memoryRegistry) rowOf(s *fsm.Session) checkpoint.Row {
 	row := checkpoint.Row{Record: tables.MemoryOrZero(s.Memory).Clone(), Session: s.ID, Pool: s.Pool, Home: s.Home, Epoch: s.Epoch}

@@ -46,8 +46,9 @@ func (c *Call) openRun(o opening) error {
 	}
 	if err = c.begin(o); err != nil {
 		c.target.pool.GiveBackProbe(c.probe.Swap(0))
+		return c.followToPool(o, err)
 	}
-	return err
+	return nil
 }
 
 // resolveTarget finds the tool that the call runs on this node, and counts the call at its
@@ -60,6 +61,10 @@ func (c *Call) resolveTarget(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return c.setTarget(t)
+}
+
+func (c *Call) setTarget(t target) error {
 	c.target = t
 	c.countArrival()
 	return c.target.check(c.req)

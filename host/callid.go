@@ -163,7 +163,7 @@ func (c *Call) readByID(o opening) (callids.Reading, error) {
 // last home, because that worker may still be adopted, or its node may come back. It fails with
 // session_moved if another node gets the session.
 func (h *Host) awaitOwnSession(ctx context.Context, r driver.Request) error {
-	if h.resolver.recorded(ctx, r.Session) == nil || h.resolver.hostTool(ctx, r) != nil { // a host tool runs on any node
+	if h.routes == nil || h.resolver.recorded(ctx, r.Session) == nil || h.resolver.hostTool(ctx, r) != nil { // a host tool runs on any node
 		return nil
 	}
 	moved := func() bool { return h.routes.isElsewhere(ctx, r.Session) }

@@ -102,10 +102,7 @@ func New(cfg Config) (*Host, error) {
 	}
 	h.pools = poolset.New(pools, cfg.Launcher)
 	h.sessions.Connect(h.pools, h.callIDs)
-	h.resolver = resolver{pools: h.pools, tools: h.tools, sessions: h.sessions, catalog: h.catalog, log: h.log}
-	if h.routes != nil {
-		h.resolver.registry = cfg.Registry
-	}
+	h.resolver = resolver{pools: h.pools, tools: h.tools, sessions: h.sessions, catalog: h.catalog, registry: cfg.Registry, log: h.log}
 	h.stored = jobs.None{}
 	if cfg.StoredJobs != nil {
 		h.stored = cfg.StoredJobs(h, h.jobLookups())

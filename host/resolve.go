@@ -24,7 +24,7 @@ type resolver struct {
 	tools    *toolcatalog.HostTools
 	sessions *sessions.Lifecycle
 	catalog  toolcatalog.Catalog
-	registry driver.Registry // nil: there's only this node, whose table has all sessions
+	registry driver.Registry
 	log      hclog.Logger
 }
 
@@ -61,7 +61,7 @@ func (s *resolver) resolve(ctx context.Context, r driver.Request) (target, error
 // recorded is the pool of a session that the registry has but this node's table doesn't;
 // nil: the session isn't known.
 func (s *resolver) recorded(ctx context.Context, id driver.SessionID) *pool.Pool {
-	if s.registry == nil || id == "" {
+	if id == "" {
 		return nil
 	}
 	record, err := s.registry.Session(ctx, id)

@@ -68,7 +68,7 @@ func (d *deployedPools) Prepare(ctx context.Context, r deploy.Release, step func
 	abandoned := d.abandonedPools(next)
 	if len(abandoned) > 0 && r.ProtectsSessions {
 		e := errdefs.New(errdefs.StartFailed, "%s", strings.Join(abandoned, "; "))
-		e.Hint = "keep the pool under its name, close those sessions, or pass --protect-sessions=false"
+		e.Hint = "keep the pool under its name, move or close those sessions, or pass --protect-sessions=false"
 		return nil, e
 	}
 	warnings = append(abandoned, next.deployWarnings()...)
@@ -249,7 +249,9 @@ func (d *deployedPools) abandonedPools(next settings) (warnings []string) {
 	}
 	for _, pool := range missingFrom(namesOf(next.pools), d.reloader.engine.Pools()) {
 		if count := withMemory[pool]; count > 0 {
-			warnings = append(warnings, fmt.Sprintf("the new version lacks pool %s, so the calls of its sessions would fail (%d with a memory)", pool, count))
+			const text = "the new version lacks pool %[1]s, so the calls of its sessions would fail (%[2]d with a memory); " +
+				"`snakepit sessions move --from-pool %[1]s --pool OTHER` gives them to another pool"
+			warnings = append(warnings, fmt.Sprintf(text, pool, count))
 		}
 	}
 	return warnings

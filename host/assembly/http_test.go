@@ -40,6 +40,7 @@ var leastRoles = map[access.Role][]string{
 	"operate": {
 		"Host/AcceptSessionLoss",
 		"Host/CloseIdleSession",
+		"Host/MoveSessionToPool", "POST /v1/sessions/{session}/pool",
 		"GET /v1/crashes", "PATCH /v1/pools/{pool}", "POST /v1/pools/{pool}/reload", "GET /v1/workers/{worker}/stacks", "POST /v1/workers/{worker}/drain",
 		"POST /v1/workers/{worker}/kill", "POST /v1/sessions/{session}/move", "GET /v1/activity/errors", "GET /v1/activity/logs",
 		"GET /v1/nodes/{node}/workers/{worker}/stacks", "POST /v1/nodes/{node}/workers/{worker}/drain", "POST /v1/nodes/{node}/workers/{worker}/kill",

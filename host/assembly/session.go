@@ -36,6 +36,14 @@ func (h *Host) CopySession(ctx context.Context, from, to string) error {
 	return h.caller.CopySession(ctx, from, to)
 }
 
+// MoveSessionToPool is embed.Host.MoveSessionToPool, which has its description.
+func (h *Host) MoveSessionToPool(ctx context.Context, id, pool string) (from string, err error) {
+	if err := h.refuseEnded(); err != nil {
+		return "", err
+	}
+	return h.engine.MoveSessionToPool(ctx, driver.SessionID(id), pool)
+}
+
 // AcceptSessionLoss lets a session go on that has lost its save hook's result, and reports whether it had such a loss.
 func (h *Host) AcceptSessionLoss(ctx context.Context, id string) (hadLoss bool, err error) {
 	if err := h.refuseEnded(); err != nil {

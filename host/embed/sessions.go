@@ -65,3 +65,13 @@ func (h *Host) CopySession(ctx context.Context, from, to string) error {
 func (h *Host) MoveSession(ctx context.Context, id, node string) (from string, err error) {
 	return h.assembled.MoveSession(ctx, driver.SessionID(id), node)
 }
+
+// MoveSessionToPool gives a session to another pool, with its state, its memory and its hooks' data. It returns the pool that had
+// the session, which needn't exist any more. It blocks while the session's earlier calls run, and while a worker with the other pool's
+// code tries to load the memory. Without a deadline in ctx, call_timeout bounds that.
+//
+// Errors: session_not_found; pool_not_found if the session's node lacks the pool; conflict if the pool can't load the memory, or
+// the session has stored jobs; version_mismatch while a node runs an earlier version. After an error with may_have_run, call it again.
+func (h *Host) MoveSessionToPool(ctx context.Context, id, pool string) (from string, err error) {
+	return h.assembled.MoveSessionToPool(ctx, id, pool)
+}

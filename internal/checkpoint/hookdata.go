@@ -18,4 +18,7 @@ type SessionPeers interface {
 
 	// SaveSession is a SaveHookFunc for a session that a node owns. Errors: unimplemented from a node of an earlier version.
 	SaveSession(ctx context.Context, node string, id driver.SessionID) (Record, error)
+	// MoveSessionToPool has a node give a session that it owns to another pool, and returns the pool that had the session. Errors:
+	// unimplemented from a node of an earlier version.
+	MoveSessionToPool(ctx context.Context, node string, id driver.SessionID, pool string) (from string, err error)
 }

@@ -164,6 +164,13 @@ func (l localMemories) CopySession(ctx context.Context, from driver.SessionID, e
 	return copied, l.copyState(ctx, from, copied)
 }
 
+// SetPool implements Registry.
+func (l localMemories) SetPool(_ context.Context, id driver.SessionID, epoch uint64, pool string) (driver.Session, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.SetSessionPool(id, epoch, pool)
+}
+
 // row finds a session with its record. mu is held.
 func (l localMemories) row(id driver.SessionID) (Row, bool) {
 	s, err := l.Session(context.Background(), id)

@@ -38,4 +38,7 @@ type Registry interface {
 	// checkpoint of the session from, and is asleep. If from has no record, to has none.
 	// Errors: fenced for another epoch than that of from; exists if to is open; session_quota; invalid_arguments.
 	CopySession(ctx context.Context, from driver.SessionID, epoch uint64, to driver.SessionID) (driver.Session, error)
+	// SetPool gives a session another pool, no home, and a new epoch. The session keeps its owner, its state and its checkpoint.
+	// It fails with fenced for another epoch than the session's.
+	SetPool(ctx context.Context, id driver.SessionID, epoch uint64, pool string) (driver.Session, error)
 }

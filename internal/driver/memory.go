@@ -89,6 +89,21 @@ func (r *MemoryRegistry) BindSession(_ context.Context, id SessionID, home Worke
 	return r.put(s), nil
 }
 
+// SetSessionPool gives a session another pool, no home, and a new epoch. It fails with fenced for another epoch than the session's.
+func (r *MemoryRegistry) SetSessionPool(id SessionID, epoch uint64, pool string) (Session, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s, err := r.find(id)
+	if err != nil {
+		return Session{}, err
+	}
+	if s.Epoch != epoch {
+		return Session{}, EpochFenced(id, s.Epoch, epoch)
+	}
+	s.Pool, s.Home = pool, ""
+	return r.put(s), nil
+}
+
 // CloseSession implements [Registry].
 func (r *MemoryRegistry) CloseSession(_ context.Context, id SessionID, expired bool) error {
 	r.mu.Lock()

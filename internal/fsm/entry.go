@@ -34,6 +34,8 @@ func EncodeEntry(origin string, answered uint64, commands []*snakepitv1.Registry
 func RulesFor(c *snakepitv1.RegistryCommand) uint32 {
 	s := c.GetOpenSession().GetSession()
 	switch highest := highest(c.ProtoReflect()); {
+	case highest >= 210:
+		return 8
 	case highest >= 180:
 		return 7
 	case highest >= 150:
@@ -213,6 +215,8 @@ func memorySubject(c *snakepitv1.RegistryCommand) string {
 		return "session " + c.SetMemoryNodes.GetId()
 	case *snakepitv1.RegistryCommand_OpenCopy:
 		return "session " + c.OpenCopy.GetId()
+	case *snakepitv1.RegistryCommand_SetSessionPool:
+		return "session " + c.SetSessionPool.GetId()
 	}
 	return "registry"
 }

@@ -37,6 +37,7 @@ func FuzzEntry(f *testing.F) {
 	first, second := checkpointtest.Sample(1), checkpointtest.Sample(2)
 	f.Add(b.entry(f, tables.SetMemory("a", 2, first.Manifest, second), tables.SetMemory("c", 1, checkpoint.Hash{}, first)))
 	f.Add(b.entry(f, tables.SetMemoryNodes("a", first.Manifest, []string{"n3"}), tables.OpenCopy("a", 2, "z", 10, timeOf(1, 0))))
+	f.Add(b.entry(f, tables.SetSessionPool("a", 2, "canary")))
 	f.Add(b.entry(f, tables.PatchMemory("a", 2, first.Version(), checkpointtest.Appending(4, "more"), second)))
 	f.Add(b.entry(f, RestoreSession(&Session{Session: named("a"), Memory: &second}, 10, true)))
 	for _, data := range future(f) {

@@ -9,7 +9,7 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// runMemory runs the commands that came with versions 6 and 7.
+// runMemory runs the commands that came with version 6 and later.
 func (s *state) runMemory(c *snakepitv1.RegistryCommand, at position) (o Outcome, ok bool) {
 	var err error
 	switch c := c.GetCommand().(type) {
@@ -21,6 +21,8 @@ func (s *state) runMemory(c *snakepitv1.RegistryCommand, at position) (o Outcome
 		err = s.setMemoryNodes(c.SetMemoryNodes)
 	case *snakepitv1.RegistryCommand_OpenCopy:
 		o, err = s.openCopy(c.OpenCopy, at.epoch)
+	case *snakepitv1.RegistryCommand_SetSessionPool:
+		o, err = s.setSessionPool(c.SetSessionPool, at.epoch)
 	default:
 		return Outcome{}, false
 	}
@@ -125,6 +127,20 @@ func (s *state) openCopy(c *snakepitv1.OpenCopy, epoch uint64) (Outcome, error) 
 	}
 	s.expired.Remove(id)
 	return s.put(copied, epoch), nil
+}
+
+func (s *state) setSessionPool(c *snakepitv1.SetSessionPool, epoch uint64) (Outcome, error) {
+	known, err := s.findAt(driver.SessionID(c.GetId()), c.GetEpoch())
+	if err != nil {
+		return Outcome{}, err
+	}
+	moved := *known
+	moved.Pool, moved.Home = c.GetPool(), ""
+	delete(s.lastHomes, moved.ID) // That worker belongs to the other pool.
+	if s.checkOwner(moved.Owner) != nil {
+		s.watch.noteNodes() // No node may have had the other pool, so the leader must look again.
+	}
+	return s.put(moved, epoch), nil
 }
 
 // findAt finds a session, and fails with fenced if the session has another epoch.

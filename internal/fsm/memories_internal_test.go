@@ -93,6 +93,13 @@ func TestOnlyPatchesNeedTheirRules(t *testing.T) {
 	}
 }
 
+func TestChangeOfASessionsPoolNeedsLevelEight(t *testing.T) {
+	t.Parallel()
+	if got := RulesFor(tables.SetSessionPool("a", 1, "canary")); got != replicated.FormRules {
+		t.Errorf("it needs version %d", got)
+	}
+}
+
 func TestFullDiskLetsSessionsWakeAndSleep(t *testing.T) {
 	t.Parallel()
 	record := checkpointtest.Sample(1)

@@ -164,6 +164,8 @@ func (m *registryModel) check(rt *rapid.T, c *snakepitv1.RegistryCommand, got Ou
 		want = m.setNodes(c.SetMemoryNodes)
 	case *snakepitv1.RegistryCommand_OpenCopy:
 		want = m.openCopy(c.OpenCopy, epoch)
+	case *snakepitv1.RegistryCommand_SetSessionPool:
+		want = m.setSessionPool(c.SetSessionPool, epoch)
 	default:
 		want = m.checkNode(rt, whole, epoch)
 	}

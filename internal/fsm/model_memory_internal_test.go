@@ -22,7 +22,9 @@ func drawMemoryCommand(rt *rapid.T, m *registryModel, id driver.SessionID) *snak
 	has := tables.MemoryOrZero(m.memories[id])
 	has.Manifest[0] += seldom.Draw(rt, "stale manifest")
 	nodes := rapid.SliceOfN(rapid.SampledFrom([]string{"n1", "n2"}), 0, 2).Draw(rt, "nodes")
-	switch rapid.IntRange(0, 4).Draw(rt, "memory verb") {
+	switch rapid.IntRange(0, 5).Draw(rt, "memory verb") {
+	case 5:
+		return tables.SetSessionPool(id, epoch, rapid.SampledFrom([]string{"ml", "canary"}).Draw(rt, "pool"))
 	case 0:
 		return tables.SetMemoryNodes(id, has.Manifest, nodes)
 	case 1:
@@ -131,6 +133,20 @@ func (m *registryModel) openCopy(c *snakepitv1.OpenCopy, epoch uint64) errdefs.R
 		m.memories[to] = &checkpoint.Record{Number: 1, Manifest: r.Manifest, Patch: r.Patch, Nodes: r.Nodes, Asleep: true, Lost: r.Lost, LostUnknown: r.LostUnknown}
 	}
 	delete(m.expired, to)
+	return ""
+}
+
+func (m *registryModel) setSessionPool(c *snakepitv1.SetSessionPool, epoch uint64) errdefs.Reason {
+	id := driver.SessionID(c.GetId())
+	s := m.sessions[id]
+	switch {
+	case m.missing(id) != "":
+		return m.missing(id)
+	case s.Epoch != c.GetEpoch():
+		return errdefs.Fenced
+	}
+	s.Pool, s.Home, s.Epoch = c.GetPool(), "", epoch
+	m.sessions[id] = s
 	return ""
 }
 

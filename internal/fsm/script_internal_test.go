@@ -188,6 +188,8 @@ func parsed(t *testing.T, line string) *snakepitv1.RegistryCommand {
 	case "holders":
 		record := parsedRecord(args, number)
 		return tables.SetMemoryNodes(driver.SessionID(words[1]), record.Manifest, record.Nodes)
+	case "pool":
+		return tables.SetSessionPool(driver.SessionID(words[1]), number("epoch", 0), args["to"])
 	case "copy":
 		return tables.OpenCopy(driver.SessionID(args["source"]), number("epoch", 0), driver.SessionID(words[1]), int(number("limit", 100)), time.Time{})
 	}

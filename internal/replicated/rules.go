@@ -9,7 +9,7 @@ const (
 	// PatchRules is the version that has patches in those records, and a tail of the log beside bolt. What it stores is format 5.
 	PatchRules = 7
 	// FormRules is the version whose nodes read kept results that have a form for every reader. From it on, the
-	// limits of a session's state don't count driver.UnsavedKey. It has no new command.
+	// limits of a session's state don't count driver.UnsavedKey. It has the command that gives a session another pool.
 	FormRules = 8
 	// OldestLiveRules is the least that a running node must know. A stored registry may have any lower level, which the
 	// leader raises once each member has started with a newer program.

@@ -41,6 +41,8 @@ type Host interface {
 	AcceptSessionLoss(ctx context.Context, id string) (hadLoss bool, _ error)
 	// CopySession opens the session to as a copy of the session from.
 	CopySession(ctx context.Context, from, to string) error
+	// MoveSessionToPool gives a session to another pool, and returns the pool that had it.
+	MoveSessionToPool(ctx context.Context, id, pool string) (from string, err error)
 	// CloseSession ends a session once its calls have ended.
 	CloseSession(ctx context.Context, id string) error
 	// TerminateSession ends a session and cancels its calls.

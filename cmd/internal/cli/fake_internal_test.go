@@ -312,6 +312,10 @@ func (h *fakeHost) KillWorker(_ context.Context, id string) error {
 
 func (*fakeHost) AcceptSessionLoss(context.Context, string) (bool, error) { return true, nil }
 
+func (*fakeHost) MoveSessionToPool(context.Context, string, string) (string, error) {
+	return "main", nil
+}
+
 func (*fakeHost) CopySession(_ context.Context, from, _ string) error {
 	return errdefs.New(errdefs.SessionNotFound, "no session %q", from)
 }

@@ -53,7 +53,7 @@ func jsonOutputs() map[string][]jsonOutput {
 		"sessions close":       one([]closedSession{}),
 		"sessions accept-loss": one(acceptedLoss{}),
 		"sessions copy":        one(copiedSession{}),
-		"sessions move":        one(movedSession{}),
+		"sessions move":        {{when: "To a node", value: movedSession{}}, {when: "With `--pool`, for each session", value: movedToPool{}, lines: true}},
 		"top":                  {{value: top.Report{}, lines: true}},
 		"logs":                 {{value: logLine{}, lines: true}},
 		"events":               {{value: events.Event{}, lines: true}},

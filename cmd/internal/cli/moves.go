@@ -21,24 +21,36 @@ const moveTimeout = 30 * time.Second
 
 func (p *program) sessionsMoveCommand() *cobra.Command {
 	timeout := moveTimeout
+	var pools poolMoveFlags
 	cmd := p.command(&cobra.Command{
 		Use:   "move SESSION NODE [--timeout D]",
-		Short: "Move a session to another node of the cluster",
+		Short: "Move a session to another node of the cluster, or to another pool",
 		Long: `Move a session to another node, with its state and with what the adapter saves in
 on_session_save. Any node can be asked. No call fails: running calls finish first, new ones wait
 and run on the new node. If a running call takes longer than --timeout, the session stays.
 
 NODE is a node's name, its id, or the unique beginning of its id. The node must be up, and have
-the session's pool and room in it. A session with availability local never moves.`,
+the session's pool and room in it. A session with availability local never moves.
+
+With --pool in place of NODE, the session stays on its node and goes to that pool, with its state,
+its memory and its hooks' data. This needs no cluster. A worker with that pool's code first tries to
+load the memory, and if it can't, the session stays. So does a session with stored jobs that haven't
+ended. With --from-pool in place of SESSION, all sessions of that pool move, even if the pool is gone.`,
 		Example: `  snakepit sessions move user-1 n3
-  snakepit sessions move user-1 n3 --timeout 5m`,
-		Args:              cobra.ExactArgs(2),
+  snakepit sessions move user-1 n3 --timeout 5m
+  snakepit sessions move user-1 --pool canary
+  snakepit sessions move --from-pool canary --pool stable`,
+		Args:              pools.checkArgs,
 		ValidArgsFunction: p.completeMove,
 	}, func(ctx context.Context, args []string) error {
+		if pools.to != "" {
+			return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.moveToPool(ctx, e, args, pools, timeout) })
+		}
 		return p.withNode(ctx, func(ctx context.Context, h backend.Node) error {
 			return p.moveSession(ctx, h, args[0], args[1], timeout)
 		})
 	})
+	pools.addTo(cmd, p)
 	cmd.Flags().Var(&seconds{&timeout}, "timeout", "wait at most `D` for its running calls to end (default 30s)")
 	complete(cmd, "timeout", cobra.NoFileCompletions)
 	return cmd

@@ -218,6 +218,17 @@ func (p Peers) SaveSession(ctx context.Context, node string, id driver.SessionID
 	return engine.SaveSession(there, id)
 }
 
+// MoveSessionToPool implements checkpoint.SessionPeers.
+func (p Peers) MoveSessionToPool(ctx context.Context, node string, id driver.SessionID, pool string) (string, error) {
+	_, engine, _, err := p.node.reach(ctx, node)
+	if err != nil {
+		return "", err
+	}
+	there, end := detached(ctx)
+	defer end(nil)
+	return engine.MoveSessionToPool(there, id, pool)
+}
+
 // CopySession implements driver.Peers.
 func (p Peers) CopySession(ctx context.Context, node string, from, to driver.SessionID) error {
 	_, engine, _, err := p.node.reach(ctx, node)

@@ -47,3 +47,10 @@ func OpenCopy(from driver.SessionID, epoch uint64, to driver.SessionID, limit in
 		},
 	}}
 }
+
+// SetSessionPool is the command of checkpoint.Registry.SetPool.
+func SetSessionPool(id driver.SessionID, epoch uint64, pool string) *snakepitv1.RegistryCommand {
+	return &snakepitv1.RegistryCommand{Command: &snakepitv1.RegistryCommand_SetSessionPool{
+		SetSessionPool: &snakepitv1.SetSessionPool{Id: string(id), Epoch: epoch, Pool: pool},
+	}}
+}

@@ -3742,6 +3742,107 @@ func (*CopySessionResponse) Descriptor() ([]byte, []int) {
 	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{42}
 }
 
+// MoveSessionToPoolRequest says which session is to go to which pool.
+type MoveSessionToPoolRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session's id.
+	Session string `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	// The pool's name.
+	Pool          string `protobuf:"bytes,2,opt,name=pool,proto3" json:"pool,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MoveSessionToPoolRequest) Reset() {
+	*x = MoveSessionToPoolRequest{}
+	mi := &file_snakepit_v1_host_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MoveSessionToPoolRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MoveSessionToPoolRequest) ProtoMessage() {}
+
+func (x *MoveSessionToPoolRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_host_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MoveSessionToPoolRequest.ProtoReflect.Descriptor instead.
+func (*MoveSessionToPoolRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *MoveSessionToPoolRequest) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+func (x *MoveSessionToPoolRequest) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+// MoveSessionToPoolResponse says that the session belongs to the pool.
+type MoveSessionToPoolResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool that had the session; the same pool if there was nothing to move.
+	From          string `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MoveSessionToPoolResponse) Reset() {
+	*x = MoveSessionToPoolResponse{}
+	mi := &file_snakepit_v1_host_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MoveSessionToPoolResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MoveSessionToPoolResponse) ProtoMessage() {}
+
+func (x *MoveSessionToPoolResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_host_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MoveSessionToPoolResponse.ProtoReflect.Descriptor instead.
+func (*MoveSessionToPoolResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *MoveSessionToPoolResponse) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
 // UpgradeRequest asks a host to let a new process take over.
 type UpgradeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3751,7 +3852,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[43]
+	mi := &file_snakepit_v1_host_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3763,7 +3864,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[43]
+	mi := &file_snakepit_v1_host_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3776,7 +3877,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{43}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{45}
 }
 
 // UpgradeResponse says who takes over.
@@ -3790,7 +3891,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[44]
+	mi := &file_snakepit_v1_host_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3802,7 +3903,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[44]
+	mi := &file_snakepit_v1_host_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3815,7 +3916,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{44}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *UpgradeResponse) GetPid() int32 {
@@ -3836,7 +3937,7 @@ type ReloadRequest struct {
 
 func (x *ReloadRequest) Reset() {
 	*x = ReloadRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[45]
+	mi := &file_snakepit_v1_host_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3848,7 +3949,7 @@ func (x *ReloadRequest) String() string {
 func (*ReloadRequest) ProtoMessage() {}
 
 func (x *ReloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[45]
+	mi := &file_snakepit_v1_host_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3861,7 +3962,7 @@ func (x *ReloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadRequest.ProtoReflect.Descriptor instead.
 func (*ReloadRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{45}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ReloadRequest) GetPool() string {
@@ -3890,7 +3991,7 @@ type ReloadResponse struct {
 
 func (x *ReloadResponse) Reset() {
 	*x = ReloadResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[46]
+	mi := &file_snakepit_v1_host_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3902,7 +4003,7 @@ func (x *ReloadResponse) String() string {
 func (*ReloadResponse) ProtoMessage() {}
 
 func (x *ReloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[46]
+	mi := &file_snakepit_v1_host_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3915,7 +4016,7 @@ func (x *ReloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadResponse.ProtoReflect.Descriptor instead.
 func (*ReloadResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{46}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ReloadResponse) GetPool() string {
@@ -3964,7 +4065,7 @@ type DrainWorkerRequest struct {
 
 func (x *DrainWorkerRequest) Reset() {
 	*x = DrainWorkerRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[47]
+	mi := &file_snakepit_v1_host_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3976,7 +4077,7 @@ func (x *DrainWorkerRequest) String() string {
 func (*DrainWorkerRequest) ProtoMessage() {}
 
 func (x *DrainWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[47]
+	mi := &file_snakepit_v1_host_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3989,7 +4090,7 @@ func (x *DrainWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainWorkerRequest.ProtoReflect.Descriptor instead.
 func (*DrainWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{47}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DrainWorkerRequest) GetWorker() string {
@@ -4008,7 +4109,7 @@ type DrainWorkerResponse struct {
 
 func (x *DrainWorkerResponse) Reset() {
 	*x = DrainWorkerResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[48]
+	mi := &file_snakepit_v1_host_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4020,7 +4121,7 @@ func (x *DrainWorkerResponse) String() string {
 func (*DrainWorkerResponse) ProtoMessage() {}
 
 func (x *DrainWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[48]
+	mi := &file_snakepit_v1_host_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4033,7 +4134,7 @@ func (x *DrainWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainWorkerResponse.ProtoReflect.Descriptor instead.
 func (*DrainWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{48}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{50}
 }
 
 // KillWorkerRequest says which worker is to go.
@@ -4047,7 +4148,7 @@ type KillWorkerRequest struct {
 
 func (x *KillWorkerRequest) Reset() {
 	*x = KillWorkerRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[49]
+	mi := &file_snakepit_v1_host_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4059,7 +4160,7 @@ func (x *KillWorkerRequest) String() string {
 func (*KillWorkerRequest) ProtoMessage() {}
 
 func (x *KillWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[49]
+	mi := &file_snakepit_v1_host_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4072,7 +4173,7 @@ func (x *KillWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillWorkerRequest.ProtoReflect.Descriptor instead.
 func (*KillWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{49}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *KillWorkerRequest) GetWorker() string {
@@ -4091,7 +4192,7 @@ type KillWorkerResponse struct {
 
 func (x *KillWorkerResponse) Reset() {
 	*x = KillWorkerResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[50]
+	mi := &file_snakepit_v1_host_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4103,7 +4204,7 @@ func (x *KillWorkerResponse) String() string {
 func (*KillWorkerResponse) ProtoMessage() {}
 
 func (x *KillWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[50]
+	mi := &file_snakepit_v1_host_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4116,7 +4217,7 @@ func (x *KillWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillWorkerResponse.ProtoReflect.Descriptor instead.
 func (*KillWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{50}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{52}
 }
 
 // ReloadConfigRequest asks a host to read its configuration again.
@@ -4128,7 +4229,7 @@ type ReloadConfigRequest struct {
 
 func (x *ReloadConfigRequest) Reset() {
 	*x = ReloadConfigRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[51]
+	mi := &file_snakepit_v1_host_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4140,7 +4241,7 @@ func (x *ReloadConfigRequest) String() string {
 func (*ReloadConfigRequest) ProtoMessage() {}
 
 func (x *ReloadConfigRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[51]
+	mi := &file_snakepit_v1_host_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4153,7 +4254,7 @@ func (x *ReloadConfigRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadConfigRequest.ProtoReflect.Descriptor instead.
 func (*ReloadConfigRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{51}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{53}
 }
 
 // ReloadConfigResponse says what came of it.
@@ -4171,7 +4272,7 @@ type ReloadConfigResponse struct {
 
 func (x *ReloadConfigResponse) Reset() {
 	*x = ReloadConfigResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[52]
+	mi := &file_snakepit_v1_host_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4183,7 +4284,7 @@ func (x *ReloadConfigResponse) String() string {
 func (*ReloadConfigResponse) ProtoMessage() {}
 
 func (x *ReloadConfigResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[52]
+	mi := &file_snakepit_v1_host_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4196,7 +4297,7 @@ func (x *ReloadConfigResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadConfigResponse.ProtoReflect.Descriptor instead.
 func (*ReloadConfigResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{52}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ReloadConfigResponse) GetChanges() []*ConfigChange {
@@ -4240,7 +4341,7 @@ type ConfigChange struct {
 
 func (x *ConfigChange) Reset() {
 	*x = ConfigChange{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[53]
+	mi := &file_snakepit_v1_host_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4252,7 +4353,7 @@ func (x *ConfigChange) String() string {
 func (*ConfigChange) ProtoMessage() {}
 
 func (x *ConfigChange) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[53]
+	mi := &file_snakepit_v1_host_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4265,7 +4366,7 @@ func (x *ConfigChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigChange.ProtoReflect.Descriptor instead.
 func (*ConfigChange) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{53}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ConfigChange) GetPool() string {
@@ -4316,7 +4417,7 @@ type SetPoolOverridesRequest struct {
 
 func (x *SetPoolOverridesRequest) Reset() {
 	*x = SetPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[54]
+	mi := &file_snakepit_v1_host_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4328,7 +4429,7 @@ func (x *SetPoolOverridesRequest) String() string {
 func (*SetPoolOverridesRequest) ProtoMessage() {}
 
 func (x *SetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[54]
+	mi := &file_snakepit_v1_host_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4341,7 +4442,7 @@ func (x *SetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*SetPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{54}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SetPoolOverridesRequest) GetPool() string {
@@ -4371,7 +4472,7 @@ type SetPoolOverridesResponse struct {
 
 func (x *SetPoolOverridesResponse) Reset() {
 	*x = SetPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[55]
+	mi := &file_snakepit_v1_host_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4383,7 +4484,7 @@ func (x *SetPoolOverridesResponse) String() string {
 func (*SetPoolOverridesResponse) ProtoMessage() {}
 
 func (x *SetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[55]
+	mi := &file_snakepit_v1_host_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4396,7 +4497,7 @@ func (x *SetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*SetPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{55}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SetPoolOverridesResponse) GetKnobs() map[string]string {
@@ -4426,7 +4527,7 @@ type UnsetPoolOverridesRequest struct {
 
 func (x *UnsetPoolOverridesRequest) Reset() {
 	*x = UnsetPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[56]
+	mi := &file_snakepit_v1_host_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4438,7 +4539,7 @@ func (x *UnsetPoolOverridesRequest) String() string {
 func (*UnsetPoolOverridesRequest) ProtoMessage() {}
 
 func (x *UnsetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[56]
+	mi := &file_snakepit_v1_host_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4451,7 +4552,7 @@ func (x *UnsetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsetPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*UnsetPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{56}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *UnsetPoolOverridesRequest) GetPool() string {
@@ -4479,7 +4580,7 @@ type UnsetPoolOverridesResponse struct {
 
 func (x *UnsetPoolOverridesResponse) Reset() {
 	*x = UnsetPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[57]
+	mi := &file_snakepit_v1_host_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4491,7 +4592,7 @@ func (x *UnsetPoolOverridesResponse) String() string {
 func (*UnsetPoolOverridesResponse) ProtoMessage() {}
 
 func (x *UnsetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[57]
+	mi := &file_snakepit_v1_host_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4504,7 +4605,7 @@ func (x *UnsetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsetPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*UnsetPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{57}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *UnsetPoolOverridesResponse) GetKnobs() []string {
@@ -4523,7 +4624,7 @@ type ListPoolOverridesRequest struct {
 
 func (x *ListPoolOverridesRequest) Reset() {
 	*x = ListPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[58]
+	mi := &file_snakepit_v1_host_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4535,7 +4636,7 @@ func (x *ListPoolOverridesRequest) String() string {
 func (*ListPoolOverridesRequest) ProtoMessage() {}
 
 func (x *ListPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[58]
+	mi := &file_snakepit_v1_host_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4548,7 +4649,7 @@ func (x *ListPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{58}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{60}
 }
 
 // ListPoolOverridesResponse lists it.
@@ -4562,7 +4663,7 @@ type ListPoolOverridesResponse struct {
 
 func (x *ListPoolOverridesResponse) Reset() {
 	*x = ListPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[59]
+	mi := &file_snakepit_v1_host_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4574,7 +4675,7 @@ func (x *ListPoolOverridesResponse) String() string {
 func (*ListPoolOverridesResponse) ProtoMessage() {}
 
 func (x *ListPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[59]
+	mi := &file_snakepit_v1_host_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4587,7 +4688,7 @@ func (x *ListPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*ListPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{59}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListPoolOverridesResponse) GetOverrides() []*PoolOverride {
@@ -4620,7 +4721,7 @@ type PoolOverride struct {
 
 func (x *PoolOverride) Reset() {
 	*x = PoolOverride{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[60]
+	mi := &file_snakepit_v1_host_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4632,7 +4733,7 @@ func (x *PoolOverride) String() string {
 func (*PoolOverride) ProtoMessage() {}
 
 func (x *PoolOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[60]
+	mi := &file_snakepit_v1_host_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4645,7 +4746,7 @@ func (x *PoolOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PoolOverride.ProtoReflect.Descriptor instead.
 func (*PoolOverride) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{60}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *PoolOverride) GetPool() string {
@@ -5020,7 +5121,12 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x16\n" +
 	"\x06parent\x18\x03 \x01(\tR\x06parent\"\x15\n" +
-	"\x13CopySessionResponse\"\x10\n" +
+	"\x13CopySessionResponse\"H\n" +
+	"\x18MoveSessionToPoolRequest\x12\x18\n" +
+	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
+	"\x04pool\x18\x02 \x01(\tR\x04pool\"/\n" +
+	"\x19MoveSessionToPoolResponse\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\tR\x04from\"\x10\n" +
 	"\x0eUpgradeRequest\"#\n" +
 	"\x0fUpgradeResponse\x12\x10\n" +
 	"\x03pid\x18\x01 \x01(\x05R\x03pid\"#\n" +
@@ -5078,7 +5184,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x03own\x18\x04 \x01(\tR\x03own\x12\x19\n" +
 	"\bown_from\x18\x05 \x01(\tR\aownFrom\x12\x14\n" +
 	"\x05holds\x18\x06 \x01(\bR\x05holds\x12\x12\n" +
-	"\x04note\x18\a \x01(\tR\x04note2\x9a\x12\n" +
+	"\x04note\x18\a \x01(\tR\x04note2\xb1\x13\n" +
 	"\x04Host\x12W\n" +
 	"\x04Call\x12\x1c.snakepit.v1.HostCallRequest\x1a\x1d.snakepit.v1.HostCallResponse\"\x12\xaa\xa6\xaa\xbd\f\f\b\x03\x10\x01\x18\x03 \x02(\x010\x01\x12a\n" +
 	"\x06Stream\x12\x1e.snakepit.v1.HostStreamRequest\x1a\x1f.snakepit.v1.HostStreamResponse\"\x12\xaa\xa6\xaa\xbd\f\f\b\x03\x10\x01\x18\x03 \x02(\x010\x01(\x010\x01\x12V\n" +
@@ -5095,7 +5201,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\fCloseSession\x12 .snakepit.v1.CloseSessionRequest\x1a!.snakepit.v1.CloseSessionResponse\"/\xaa\xa6\xaa\xbd\f)\b\x03\x10\x03\x18\x01 \x02(\x01B\x1dDELETE /v1/sessions/{session}\x12o\n" +
 	"\x10CloseIdleSession\x12$.snakepit.v1.CloseIdleSessionRequest\x1a%.snakepit.v1.CloseIdleSessionResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x04\x10\x02\x18\x01 \x02\x12r\n" +
 	"\x11AcceptSessionLoss\x12%.snakepit.v1.AcceptSessionLossRequest\x1a&.snakepit.v1.AcceptSessionLossResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x04\x10\x02\x18\x01 \x02\x12\x84\x01\n" +
-	"\vCopySession\x12\x1f.snakepit.v1.CopySessionRequest\x1a .snakepit.v1.CopySessionResponse\"2\xaa\xa6\xaa\xbd\f,\b\x03\x10\x03\x18\x03 \x02(\x01B POST /v1/sessions/{session}/copy\x12T\n" +
+	"\vCopySession\x12\x1f.snakepit.v1.CopySessionRequest\x1a .snakepit.v1.CopySessionResponse\"2\xaa\xa6\xaa\xbd\f,\b\x03\x10\x03\x18\x03 \x02(\x01B POST /v1/sessions/{session}/copy\x12\x94\x01\n" +
+	"\x11MoveSessionToPool\x12%.snakepit.v1.MoveSessionToPoolRequest\x1a&.snakepit.v1.MoveSessionToPoolResponse\"0\xaa\xa6\xaa\xbd\f*\b\x04\x10\x02\x18\x01 \x02B POST /v1/sessions/{session}/pool\x12T\n" +
 	"\aUpgrade\x12\x1b.snakepit.v1.UpgradeRequest\x1a\x1c.snakepit.v1.UpgradeResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12c\n" +
 	"\fReloadConfig\x12 .snakepit.v1.ReloadConfigRequest\x1a!.snakepit.v1.ReloadConfigResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12\x87\x01\n" +
 	"\x10SetPoolOverrides\x12$.snakepit.v1.SetPoolOverridesRequest\x1a%.snakepit.v1.SetPoolOverridesResponse\"&\xaa\xa6\xaa\xbd\f \b\x04\x10\x02\x18\x02 \x01B\x16PATCH /v1/pools/{pool}\x12u\n" +
@@ -5118,7 +5225,7 @@ func file_snakepit_v1_host_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_host_proto_rawDescData
 }
 
-var file_snakepit_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
+var file_snakepit_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
 var file_snakepit_v1_host_proto_goTypes = []any{
 	(*Invocation)(nil),                 // 0: snakepit.v1.Invocation
 	(*HostCallRequest)(nil),            // 1: snakepit.v1.HostCallRequest
@@ -5163,86 +5270,88 @@ var file_snakepit_v1_host_proto_goTypes = []any{
 	(*AcceptSessionLossResponse)(nil),  // 40: snakepit.v1.AcceptSessionLossResponse
 	(*CopySessionRequest)(nil),         // 41: snakepit.v1.CopySessionRequest
 	(*CopySessionResponse)(nil),        // 42: snakepit.v1.CopySessionResponse
-	(*UpgradeRequest)(nil),             // 43: snakepit.v1.UpgradeRequest
-	(*UpgradeResponse)(nil),            // 44: snakepit.v1.UpgradeResponse
-	(*ReloadRequest)(nil),              // 45: snakepit.v1.ReloadRequest
-	(*ReloadResponse)(nil),             // 46: snakepit.v1.ReloadResponse
-	(*DrainWorkerRequest)(nil),         // 47: snakepit.v1.DrainWorkerRequest
-	(*DrainWorkerResponse)(nil),        // 48: snakepit.v1.DrainWorkerResponse
-	(*KillWorkerRequest)(nil),          // 49: snakepit.v1.KillWorkerRequest
-	(*KillWorkerResponse)(nil),         // 50: snakepit.v1.KillWorkerResponse
-	(*ReloadConfigRequest)(nil),        // 51: snakepit.v1.ReloadConfigRequest
-	(*ReloadConfigResponse)(nil),       // 52: snakepit.v1.ReloadConfigResponse
-	(*ConfigChange)(nil),               // 53: snakepit.v1.ConfigChange
-	(*SetPoolOverridesRequest)(nil),    // 54: snakepit.v1.SetPoolOverridesRequest
-	(*SetPoolOverridesResponse)(nil),   // 55: snakepit.v1.SetPoolOverridesResponse
-	(*UnsetPoolOverridesRequest)(nil),  // 56: snakepit.v1.UnsetPoolOverridesRequest
-	(*UnsetPoolOverridesResponse)(nil), // 57: snakepit.v1.UnsetPoolOverridesResponse
-	(*ListPoolOverridesRequest)(nil),   // 58: snakepit.v1.ListPoolOverridesRequest
-	(*ListPoolOverridesResponse)(nil),  // 59: snakepit.v1.ListPoolOverridesResponse
-	(*PoolOverride)(nil),               // 60: snakepit.v1.PoolOverride
-	nil,                                // 61: snakepit.v1.Invocation.MetadataEntry
-	nil,                                // 62: snakepit.v1.ServeCall.MetadataEntry
-	nil,                                // 63: snakepit.v1.StatusResponse.RefusedEntry
-	nil,                                // 64: snakepit.v1.PoolStatus.ErrorsEntry
-	nil,                                // 65: snakepit.v1.PoolStatus.RecycledEntry
-	nil,                                // 66: snakepit.v1.PoolStatus.OverridesEntry
-	nil,                                // 67: snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	nil,                                // 68: snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	(*Progress)(nil),                   // 69: snakepit.v1.Progress
-	(*Tool)(nil),                       // 70: snakepit.v1.Tool
-	(*Error)(nil),                      // 71: snakepit.v1.Error
-	(*timestamppb.Timestamp)(nil),      // 72: google.protobuf.Timestamp
-	(*DeployState)(nil),                // 73: snakepit.v1.DeployState
+	(*MoveSessionToPoolRequest)(nil),   // 43: snakepit.v1.MoveSessionToPoolRequest
+	(*MoveSessionToPoolResponse)(nil),  // 44: snakepit.v1.MoveSessionToPoolResponse
+	(*UpgradeRequest)(nil),             // 45: snakepit.v1.UpgradeRequest
+	(*UpgradeResponse)(nil),            // 46: snakepit.v1.UpgradeResponse
+	(*ReloadRequest)(nil),              // 47: snakepit.v1.ReloadRequest
+	(*ReloadResponse)(nil),             // 48: snakepit.v1.ReloadResponse
+	(*DrainWorkerRequest)(nil),         // 49: snakepit.v1.DrainWorkerRequest
+	(*DrainWorkerResponse)(nil),        // 50: snakepit.v1.DrainWorkerResponse
+	(*KillWorkerRequest)(nil),          // 51: snakepit.v1.KillWorkerRequest
+	(*KillWorkerResponse)(nil),         // 52: snakepit.v1.KillWorkerResponse
+	(*ReloadConfigRequest)(nil),        // 53: snakepit.v1.ReloadConfigRequest
+	(*ReloadConfigResponse)(nil),       // 54: snakepit.v1.ReloadConfigResponse
+	(*ConfigChange)(nil),               // 55: snakepit.v1.ConfigChange
+	(*SetPoolOverridesRequest)(nil),    // 56: snakepit.v1.SetPoolOverridesRequest
+	(*SetPoolOverridesResponse)(nil),   // 57: snakepit.v1.SetPoolOverridesResponse
+	(*UnsetPoolOverridesRequest)(nil),  // 58: snakepit.v1.UnsetPoolOverridesRequest
+	(*UnsetPoolOverridesResponse)(nil), // 59: snakepit.v1.UnsetPoolOverridesResponse
+	(*ListPoolOverridesRequest)(nil),   // 60: snakepit.v1.ListPoolOverridesRequest
+	(*ListPoolOverridesResponse)(nil),  // 61: snakepit.v1.ListPoolOverridesResponse
+	(*PoolOverride)(nil),               // 62: snakepit.v1.PoolOverride
+	nil,                                // 63: snakepit.v1.Invocation.MetadataEntry
+	nil,                                // 64: snakepit.v1.ServeCall.MetadataEntry
+	nil,                                // 65: snakepit.v1.StatusResponse.RefusedEntry
+	nil,                                // 66: snakepit.v1.PoolStatus.ErrorsEntry
+	nil,                                // 67: snakepit.v1.PoolStatus.RecycledEntry
+	nil,                                // 68: snakepit.v1.PoolStatus.OverridesEntry
+	nil,                                // 69: snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	nil,                                // 70: snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	(*Progress)(nil),                   // 71: snakepit.v1.Progress
+	(*Tool)(nil),                       // 72: snakepit.v1.Tool
+	(*Error)(nil),                      // 73: snakepit.v1.Error
+	(*timestamppb.Timestamp)(nil),      // 74: google.protobuf.Timestamp
+	(*DeployState)(nil),                // 75: snakepit.v1.DeployState
 }
 var file_snakepit_v1_host_proto_depIdxs = []int32{
-	61, // 0: snakepit.v1.Invocation.metadata:type_name -> snakepit.v1.Invocation.MetadataEntry
+	63, // 0: snakepit.v1.Invocation.metadata:type_name -> snakepit.v1.Invocation.MetadataEntry
 	0,  // 1: snakepit.v1.HostCallRequest.invocation:type_name -> snakepit.v1.Invocation
 	4,  // 2: snakepit.v1.HostStreamRequest.open:type_name -> snakepit.v1.HostStreamOpen
 	0,  // 3: snakepit.v1.HostStreamOpen.invocation:type_name -> snakepit.v1.Invocation
-	69, // 4: snakepit.v1.HostStreamResponse.progress:type_name -> snakepit.v1.Progress
+	71, // 4: snakepit.v1.HostStreamResponse.progress:type_name -> snakepit.v1.Progress
 	7,  // 5: snakepit.v1.ServeRequest.offer:type_name -> snakepit.v1.HostTool
 	8,  // 6: snakepit.v1.ServeRequest.result:type_name -> snakepit.v1.ServeResult
-	70, // 7: snakepit.v1.HostTool.tool:type_name -> snakepit.v1.Tool
-	71, // 8: snakepit.v1.ServeResult.error:type_name -> snakepit.v1.Error
+	72, // 7: snakepit.v1.HostTool.tool:type_name -> snakepit.v1.Tool
+	73, // 8: snakepit.v1.ServeResult.error:type_name -> snakepit.v1.Error
 	11, // 9: snakepit.v1.ServeResponse.call:type_name -> snakepit.v1.ServeCall
 	10, // 10: snakepit.v1.ServeResponse.refused:type_name -> snakepit.v1.OfferRefused
-	71, // 11: snakepit.v1.OfferRefused.error:type_name -> snakepit.v1.Error
-	62, // 12: snakepit.v1.ServeCall.metadata:type_name -> snakepit.v1.ServeCall.MetadataEntry
-	72, // 13: snakepit.v1.StatusResponse.started_at:type_name -> google.protobuf.Timestamp
+	73, // 11: snakepit.v1.OfferRefused.error:type_name -> snakepit.v1.Error
+	64, // 12: snakepit.v1.ServeCall.metadata:type_name -> snakepit.v1.ServeCall.MetadataEntry
+	74, // 13: snakepit.v1.StatusResponse.started_at:type_name -> google.protobuf.Timestamp
 	16, // 14: snakepit.v1.StatusResponse.pools:type_name -> snakepit.v1.PoolStatus
-	63, // 15: snakepit.v1.StatusResponse.refused:type_name -> snakepit.v1.StatusResponse.RefusedEntry
-	73, // 16: snakepit.v1.StatusResponse.deployed:type_name -> snakepit.v1.DeployState
-	64, // 17: snakepit.v1.PoolStatus.errors:type_name -> snakepit.v1.PoolStatus.ErrorsEntry
+	65, // 15: snakepit.v1.StatusResponse.refused:type_name -> snakepit.v1.StatusResponse.RefusedEntry
+	75, // 16: snakepit.v1.StatusResponse.deployed:type_name -> snakepit.v1.DeployState
+	66, // 17: snakepit.v1.PoolStatus.errors:type_name -> snakepit.v1.PoolStatus.ErrorsEntry
 	17, // 18: snakepit.v1.PoolStatus.queue_time:type_name -> snakepit.v1.Histogram
 	17, // 19: snakepit.v1.PoolStatus.run_time:type_name -> snakepit.v1.Histogram
 	19, // 20: snakepit.v1.PoolStatus.breaker:type_name -> snakepit.v1.Breaker
-	65, // 21: snakepit.v1.PoolStatus.recycled:type_name -> snakepit.v1.PoolStatus.RecycledEntry
+	67, // 21: snakepit.v1.PoolStatus.recycled:type_name -> snakepit.v1.PoolStatus.RecycledEntry
 	20, // 22: snakepit.v1.PoolStatus.events:type_name -> snakepit.v1.Event
-	66, // 23: snakepit.v1.PoolStatus.overrides:type_name -> snakepit.v1.PoolStatus.OverridesEntry
+	68, // 23: snakepit.v1.PoolStatus.overrides:type_name -> snakepit.v1.PoolStatus.OverridesEntry
 	18, // 24: snakepit.v1.Histogram.buckets:type_name -> snakepit.v1.HistogramBucket
-	72, // 25: snakepit.v1.Breaker.retry_at:type_name -> google.protobuf.Timestamp
-	72, // 26: snakepit.v1.Event.at:type_name -> google.protobuf.Timestamp
+	74, // 25: snakepit.v1.Breaker.retry_at:type_name -> google.protobuf.Timestamp
+	74, // 26: snakepit.v1.Event.at:type_name -> google.protobuf.Timestamp
 	0,  // 27: snakepit.v1.ListToolsRequest.for_call:type_name -> snakepit.v1.Invocation
 	23, // 28: snakepit.v1.ListToolsResponse.tools:type_name -> snakepit.v1.OfferedTool
-	70, // 29: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
+	72, // 29: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
 	26, // 30: snakepit.v1.ListWorkersResponse.workers:type_name -> snakepit.v1.WorkerStatus
-	72, // 31: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
+	74, // 31: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
 	29, // 32: snakepit.v1.ListSessionsResponse.sessions:type_name -> snakepit.v1.SessionStatus
-	72, // 33: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
-	72, // 34: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
+	74, // 33: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
+	74, // 34: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
 	30, // 35: snakepit.v1.SessionStatus.memory:type_name -> snakepit.v1.SessionMemoryStatus
-	72, // 36: snakepit.v1.SessionMemoryStatus.checkpoint_at:type_name -> google.protobuf.Timestamp
+	74, // 36: snakepit.v1.SessionMemoryStatus.checkpoint_at:type_name -> google.protobuf.Timestamp
 	29, // 37: snakepit.v1.GetSessionResponse.status:type_name -> snakepit.v1.SessionStatus
 	33, // 38: snakepit.v1.GetSessionResponse.use:type_name -> snakepit.v1.SessionUse
 	34, // 39: snakepit.v1.GetSessionResponse.state:type_name -> snakepit.v1.SessionValue
-	72, // 40: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
-	72, // 41: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
-	53, // 42: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
-	71, // 43: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
-	67, // 44: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	68, // 45: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	60, // 46: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
+	74, // 40: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
+	74, // 41: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
+	55, // 42: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
+	73, // 43: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
+	69, // 44: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	70, // 45: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	62, // 46: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
 	1,  // 47: snakepit.v1.Host.Call:input_type -> snakepit.v1.HostCallRequest
 	3,  // 48: snakepit.v1.Host.Stream:input_type -> snakepit.v1.HostStreamRequest
 	6,  // 49: snakepit.v1.Host.Serve:input_type -> snakepit.v1.ServeRequest
@@ -5256,37 +5365,39 @@ var file_snakepit_v1_host_proto_depIdxs = []int32{
 	37, // 57: snakepit.v1.Host.CloseIdleSession:input_type -> snakepit.v1.CloseIdleSessionRequest
 	39, // 58: snakepit.v1.Host.AcceptSessionLoss:input_type -> snakepit.v1.AcceptSessionLossRequest
 	41, // 59: snakepit.v1.Host.CopySession:input_type -> snakepit.v1.CopySessionRequest
-	43, // 60: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
-	51, // 61: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
-	54, // 62: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
-	56, // 63: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
-	58, // 64: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
-	45, // 65: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
-	47, // 66: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
-	49, // 67: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
-	2,  // 68: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
-	5,  // 69: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
-	9,  // 70: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
-	13, // 71: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
-	15, // 72: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
-	22, // 73: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
-	25, // 74: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
-	28, // 75: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
-	32, // 76: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
-	36, // 77: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
-	38, // 78: snakepit.v1.Host.CloseIdleSession:output_type -> snakepit.v1.CloseIdleSessionResponse
-	40, // 79: snakepit.v1.Host.AcceptSessionLoss:output_type -> snakepit.v1.AcceptSessionLossResponse
-	42, // 80: snakepit.v1.Host.CopySession:output_type -> snakepit.v1.CopySessionResponse
-	44, // 81: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
-	52, // 82: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
-	55, // 83: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
-	57, // 84: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
-	59, // 85: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
-	46, // 86: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
-	48, // 87: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
-	50, // 88: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
-	68, // [68:89] is the sub-list for method output_type
-	47, // [47:68] is the sub-list for method input_type
+	43, // 60: snakepit.v1.Host.MoveSessionToPool:input_type -> snakepit.v1.MoveSessionToPoolRequest
+	45, // 61: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
+	53, // 62: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
+	56, // 63: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
+	58, // 64: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
+	60, // 65: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
+	47, // 66: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
+	49, // 67: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
+	51, // 68: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
+	2,  // 69: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
+	5,  // 70: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
+	9,  // 71: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
+	13, // 72: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
+	15, // 73: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
+	22, // 74: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
+	25, // 75: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
+	28, // 76: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
+	32, // 77: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
+	36, // 78: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
+	38, // 79: snakepit.v1.Host.CloseIdleSession:output_type -> snakepit.v1.CloseIdleSessionResponse
+	40, // 80: snakepit.v1.Host.AcceptSessionLoss:output_type -> snakepit.v1.AcceptSessionLossResponse
+	42, // 81: snakepit.v1.Host.CopySession:output_type -> snakepit.v1.CopySessionResponse
+	44, // 82: snakepit.v1.Host.MoveSessionToPool:output_type -> snakepit.v1.MoveSessionToPoolResponse
+	46, // 83: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
+	54, // 84: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
+	57, // 85: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
+	59, // 86: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
+	61, // 87: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
+	48, // 88: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
+	50, // 89: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
+	52, // 90: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
+	69, // [69:91] is the sub-list for method output_type
+	47, // [47:69] is the sub-list for method input_type
 	47, // [47:47] is the sub-list for extension type_name
 	47, // [47:47] is the sub-list for extension extendee
 	0,  // [0:47] is the sub-list for field type_name
@@ -5331,7 +5442,7 @@ func file_snakepit_v1_host_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_host_proto_rawDesc), len(file_snakepit_v1_host_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   69,
+			NumMessages:   71,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

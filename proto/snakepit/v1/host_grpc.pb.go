@@ -32,6 +32,7 @@ const (
 	Host_CloseIdleSession_FullMethodName   = "/snakepit.v1.Host/CloseIdleSession"
 	Host_AcceptSessionLoss_FullMethodName  = "/snakepit.v1.Host/AcceptSessionLoss"
 	Host_CopySession_FullMethodName        = "/snakepit.v1.Host/CopySession"
+	Host_MoveSessionToPool_FullMethodName  = "/snakepit.v1.Host/MoveSessionToPool"
 	Host_Upgrade_FullMethodName            = "/snakepit.v1.Host/Upgrade"
 	Host_ReloadConfig_FullMethodName       = "/snakepit.v1.Host/ReloadConfig"
 	Host_SetPoolOverrides_FullMethodName   = "/snakepit.v1.Host/SetPoolOverrides"
@@ -82,6 +83,9 @@ type HostClient interface {
 	// session's earlier calls have ended. It must not be repeated after an error with
 	// may_have_run. Errors: session_not_found; session_expired; exists; session_quota.
 	CopySession(ctx context.Context, in *CopySessionRequest, opts ...grpc.CallOption) (*CopySessionResponse, error)
+	// MoveSessionToPool gives a session to another pool, once a worker with that pool's code has loaded its memory.
+	// Errors: session_not_found; pool_not_found; conflict; version_mismatch.
+	MoveSessionToPool(ctx context.Context, in *MoveSessionToPoolRequest, opts ...grpc.CallOption) (*MoveSessionToPoolResponse, error)
 	// Upgrade starts the host's program anew, which takes over: the listener at
 	// once, workers and sessions when the running calls have ended. It returns when
 	// the new process is ready to, and fails when it isn't: then nothing has changed.
@@ -256,6 +260,16 @@ func (c *hostClient) CopySession(ctx context.Context, in *CopySessionRequest, op
 	return out, nil
 }
 
+func (c *hostClient) MoveSessionToPool(ctx context.Context, in *MoveSessionToPoolRequest, opts ...grpc.CallOption) (*MoveSessionToPoolResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(MoveSessionToPoolResponse)
+	err := c.cc.Invoke(ctx, Host_MoveSessionToPool_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *hostClient) Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UpgradeResponse)
@@ -385,6 +399,9 @@ type HostServer interface {
 	// session's earlier calls have ended. It must not be repeated after an error with
 	// may_have_run. Errors: session_not_found; session_expired; exists; session_quota.
 	CopySession(context.Context, *CopySessionRequest) (*CopySessionResponse, error)
+	// MoveSessionToPool gives a session to another pool, once a worker with that pool's code has loaded its memory.
+	// Errors: session_not_found; pool_not_found; conflict; version_mismatch.
+	MoveSessionToPool(context.Context, *MoveSessionToPoolRequest) (*MoveSessionToPoolResponse, error)
 	// Upgrade starts the host's program anew, which takes over: the listener at
 	// once, workers and sessions when the running calls have ended. It returns when
 	// the new process is ready to, and fails when it isn't: then nothing has changed.
@@ -461,6 +478,9 @@ func (UnimplementedHostServer) AcceptSessionLoss(context.Context, *AcceptSession
 }
 func (UnimplementedHostServer) CopySession(context.Context, *CopySessionRequest) (*CopySessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CopySession not implemented")
+}
+func (UnimplementedHostServer) MoveSessionToPool(context.Context, *MoveSessionToPoolRequest) (*MoveSessionToPoolResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method MoveSessionToPool not implemented")
 }
 func (UnimplementedHostServer) Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Upgrade not implemented")
@@ -719,6 +739,24 @@ func _Host_CopySession_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Host_MoveSessionToPool_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(MoveSessionToPoolRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HostServer).MoveSessionToPool(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Host_MoveSessionToPool_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HostServer).MoveSessionToPool(ctx, req.(*MoveSessionToPoolRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Host_Upgrade_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(UpgradeRequest)
 	if err := dec(in); err != nil {
@@ -906,6 +944,10 @@ var Host_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CopySession",
 			Handler:    _Host_CopySession_Handler,
+		},
+		{
+			MethodName: "MoveSessionToPool",
+			Handler:    _Host_MoveSessionToPool_Handler,
 		},
 		{
 			MethodName: "Upgrade",

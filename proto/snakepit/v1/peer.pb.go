@@ -1112,6 +1112,107 @@ func (*PeerCopySessionResponse) Descriptor() ([]byte, []int) {
 	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
+// PeerMoveSessionToPoolRequest says which session is to go to which pool.
+type PeerMoveSessionToPoolRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session's id.
+	Session string `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	// The pool's name.
+	Pool          string `protobuf:"bytes,2,opt,name=pool,proto3" json:"pool,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerMoveSessionToPoolRequest) Reset() {
+	*x = PeerMoveSessionToPoolRequest{}
+	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerMoveSessionToPoolRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerMoveSessionToPoolRequest) ProtoMessage() {}
+
+func (x *PeerMoveSessionToPoolRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerMoveSessionToPoolRequest.ProtoReflect.Descriptor instead.
+func (*PeerMoveSessionToPoolRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *PeerMoveSessionToPoolRequest) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+func (x *PeerMoveSessionToPoolRequest) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+// PeerMoveSessionToPoolResponse says that the session belongs to the pool.
+type PeerMoveSessionToPoolResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool that had the session.
+	From          string `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerMoveSessionToPoolResponse) Reset() {
+	*x = PeerMoveSessionToPoolResponse{}
+	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerMoveSessionToPoolResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerMoveSessionToPoolResponse) ProtoMessage() {}
+
+func (x *PeerMoveSessionToPoolResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerMoveSessionToPoolResponse.ProtoReflect.Descriptor instead.
+func (*PeerMoveSessionToPoolResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *PeerMoveSessionToPoolResponse) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
 // PeerSaveSessionRequest runs a session's save hook.
 type PeerSaveSessionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1123,7 +1224,7 @@ type PeerSaveSessionRequest struct {
 
 func (x *PeerSaveSessionRequest) Reset() {
 	*x = PeerSaveSessionRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1135,7 +1236,7 @@ func (x *PeerSaveSessionRequest) String() string {
 func (*PeerSaveSessionRequest) ProtoMessage() {}
 
 func (x *PeerSaveSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[16]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1148,7 +1249,7 @@ func (x *PeerSaveSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerSaveSessionRequest.ProtoReflect.Descriptor instead.
 func (*PeerSaveSessionRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PeerSaveSessionRequest) GetSession() string {
@@ -1169,7 +1270,7 @@ type PeerSaveSessionResponse struct {
 
 func (x *PeerSaveSessionResponse) Reset() {
 	*x = PeerSaveSessionResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1181,7 +1282,7 @@ func (x *PeerSaveSessionResponse) String() string {
 func (*PeerSaveSessionResponse) ProtoMessage() {}
 
 func (x *PeerSaveSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[17]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1194,7 +1295,7 @@ func (x *PeerSaveSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerSaveSessionResponse.ProtoReflect.Descriptor instead.
 func (*PeerSaveSessionResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PeerSaveSessionResponse) GetMemory() *MemoryRecord {
@@ -1215,7 +1316,7 @@ type PeerGetSessionUseRequest struct {
 
 func (x *PeerGetSessionUseRequest) Reset() {
 	*x = PeerGetSessionUseRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1227,7 +1328,7 @@ func (x *PeerGetSessionUseRequest) String() string {
 func (*PeerGetSessionUseRequest) ProtoMessage() {}
 
 func (x *PeerGetSessionUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[18]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1240,7 +1341,7 @@ func (x *PeerGetSessionUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerGetSessionUseRequest.ProtoReflect.Descriptor instead.
 func (*PeerGetSessionUseRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PeerGetSessionUseRequest) GetSession() string {
@@ -1261,7 +1362,7 @@ type PeerGetSessionUseResponse struct {
 
 func (x *PeerGetSessionUseResponse) Reset() {
 	*x = PeerGetSessionUseResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[19]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1273,7 +1374,7 @@ func (x *PeerGetSessionUseResponse) String() string {
 func (*PeerGetSessionUseResponse) ProtoMessage() {}
 
 func (x *PeerGetSessionUseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[19]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1286,7 +1387,7 @@ func (x *PeerGetSessionUseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerGetSessionUseResponse.ProtoReflect.Descriptor instead.
 func (*PeerGetSessionUseResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PeerGetSessionUseResponse) GetUse() *SessionUse {
@@ -1311,7 +1412,7 @@ type PeerHandOverRequest struct {
 
 func (x *PeerHandOverRequest) Reset() {
 	*x = PeerHandOverRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[20]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1323,7 +1424,7 @@ func (x *PeerHandOverRequest) String() string {
 func (*PeerHandOverRequest) ProtoMessage() {}
 
 func (x *PeerHandOverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[20]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1336,7 +1437,7 @@ func (x *PeerHandOverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerHandOverRequest.ProtoReflect.Descriptor instead.
 func (*PeerHandOverRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PeerHandOverRequest) GetSaved() *PeerSaved {
@@ -1373,7 +1474,7 @@ type PeerSaved struct {
 
 func (x *PeerSaved) Reset() {
 	*x = PeerSaved{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[21]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1385,7 +1486,7 @@ func (x *PeerSaved) String() string {
 func (*PeerSaved) ProtoMessage() {}
 
 func (x *PeerSaved) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[21]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1398,7 +1499,7 @@ func (x *PeerSaved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerSaved.ProtoReflect.Descriptor instead.
 func (*PeerSaved) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PeerSaved) GetSession() string {
@@ -1424,7 +1525,7 @@ type PeerHandOverResponse struct {
 
 func (x *PeerHandOverResponse) Reset() {
 	*x = PeerHandOverResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[22]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1436,7 +1537,7 @@ func (x *PeerHandOverResponse) String() string {
 func (*PeerHandOverResponse) ProtoMessage() {}
 
 func (x *PeerHandOverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[22]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1449,7 +1550,7 @@ func (x *PeerHandOverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerHandOverResponse.ProtoReflect.Descriptor instead.
 func (*PeerHandOverResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 // PeerMoveSessionRequest says which session is to go where.
@@ -1467,7 +1568,7 @@ type PeerMoveSessionRequest struct {
 
 func (x *PeerMoveSessionRequest) Reset() {
 	*x = PeerMoveSessionRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[23]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1479,7 +1580,7 @@ func (x *PeerMoveSessionRequest) String() string {
 func (*PeerMoveSessionRequest) ProtoMessage() {}
 
 func (x *PeerMoveSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[23]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1492,7 +1593,7 @@ func (x *PeerMoveSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerMoveSessionRequest.ProtoReflect.Descriptor instead.
 func (*PeerMoveSessionRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PeerMoveSessionRequest) GetSession() string {
@@ -1525,7 +1626,7 @@ type PeerMoveSessionResponse struct {
 
 func (x *PeerMoveSessionResponse) Reset() {
 	*x = PeerMoveSessionResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[24]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1537,7 +1638,7 @@ func (x *PeerMoveSessionResponse) String() string {
 func (*PeerMoveSessionResponse) ProtoMessage() {}
 
 func (x *PeerMoveSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[24]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1550,7 +1651,7 @@ func (x *PeerMoveSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerMoveSessionResponse.ProtoReflect.Descriptor instead.
 func (*PeerMoveSessionResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 // PeerRoomRequest asks for room.
@@ -1564,7 +1665,7 @@ type PeerRoomRequest struct {
 
 func (x *PeerRoomRequest) Reset() {
 	*x = PeerRoomRequest{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[25]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1576,7 +1677,7 @@ func (x *PeerRoomRequest) String() string {
 func (*PeerRoomRequest) ProtoMessage() {}
 
 func (x *PeerRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[25]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1589,7 +1690,7 @@ func (x *PeerRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerRoomRequest.ProtoReflect.Descriptor instead.
 func (*PeerRoomRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PeerRoomRequest) GetArriving() string {
@@ -1613,7 +1714,7 @@ type PeerRoomResponse struct {
 
 func (x *PeerRoomResponse) Reset() {
 	*x = PeerRoomResponse{}
-	mi := &file_snakepit_v1_peer_proto_msgTypes[26]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1625,7 +1726,7 @@ func (x *PeerRoomResponse) String() string {
 func (*PeerRoomResponse) ProtoMessage() {}
 
 func (x *PeerRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_peer_proto_msgTypes[26]
+	mi := &file_snakepit_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1638,7 +1739,7 @@ func (x *PeerRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerRoomResponse.ProtoReflect.Descriptor instead.
 func (*PeerRoomResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_snakepit_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PeerRoomResponse) GetPools() map[string]uint32 {
@@ -1737,7 +1838,12 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\x16PeerCopySessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\"\x19\n" +
-	"\x17PeerCopySessionResponse\"2\n" +
+	"\x17PeerCopySessionResponse\"L\n" +
+	"\x1cPeerMoveSessionToPoolRequest\x12\x18\n" +
+	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
+	"\x04pool\x18\x02 \x01(\tR\x04pool\"3\n" +
+	"\x1dPeerMoveSessionToPoolResponse\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\tR\x04from\"2\n" +
 	"\x16PeerSaveSessionRequest\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\"L\n" +
 	"\x17PeerSaveSessionResponse\x121\n" +
@@ -1767,13 +1873,14 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\n" +
 	"PoolsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x012\xf3\x06\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x012\xdf\a\n" +
 	"\x04Peer\x12G\n" +
 	"\x04Open\x12\x1c.snakepit.v1.PeerOpenRequest\x1a\x1d.snakepit.v1.PeerOpenResponse(\x010\x01\x12V\n" +
 	"\tServeTool\x12!.snakepit.v1.PeerServeToolRequest\x1a\".snakepit.v1.PeerServeToolResponse(\x010\x01\x12[\n" +
 	"\fCloseSession\x12$.snakepit.v1.PeerCloseSessionRequest\x1a%.snakepit.v1.PeerCloseSessionResponse\x12g\n" +
 	"\x10CloseIdleSession\x12(.snakepit.v1.PeerCloseIdleSessionRequest\x1a).snakepit.v1.PeerCloseIdleSessionResponse\x12X\n" +
-	"\vCopySession\x12#.snakepit.v1.PeerCopySessionRequest\x1a$.snakepit.v1.PeerCopySessionResponse\x12X\n" +
+	"\vCopySession\x12#.snakepit.v1.PeerCopySessionRequest\x1a$.snakepit.v1.PeerCopySessionResponse\x12j\n" +
+	"\x11MoveSessionToPool\x12).snakepit.v1.PeerMoveSessionToPoolRequest\x1a*.snakepit.v1.PeerMoveSessionToPoolResponse\x12X\n" +
 	"\vSaveSession\x12#.snakepit.v1.PeerSaveSessionRequest\x1a$.snakepit.v1.PeerSaveSessionResponse\x12^\n" +
 	"\rGetSessionUse\x12%.snakepit.v1.PeerGetSessionUseRequest\x1a&.snakepit.v1.PeerGetSessionUseResponse\x12Q\n" +
 	"\bHandOver\x12 .snakepit.v1.PeerHandOverRequest\x1a!.snakepit.v1.PeerHandOverResponse(\x01\x12X\n" +
@@ -1792,79 +1899,83 @@ func file_snakepit_v1_peer_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_peer_proto_rawDescData
 }
 
-var file_snakepit_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_snakepit_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_snakepit_v1_peer_proto_goTypes = []any{
-	(*PeerOpenRequest)(nil),              // 0: snakepit.v1.PeerOpenRequest
-	(*PeerCall)(nil),                     // 1: snakepit.v1.PeerCall
-	(*PeerCaller)(nil),                   // 2: snakepit.v1.PeerCaller
-	(*PeerOpenResponse)(nil),             // 3: snakepit.v1.PeerOpenResponse
-	(*PeerChunk)(nil),                    // 4: snakepit.v1.PeerChunk
-	(*PeerResult)(nil),                   // 5: snakepit.v1.PeerResult
-	(*PeerPlace)(nil),                    // 6: snakepit.v1.PeerPlace
-	(*PeerServeToolRequest)(nil),         // 7: snakepit.v1.PeerServeToolRequest
-	(*PeerInvocation)(nil),               // 8: snakepit.v1.PeerInvocation
-	(*PeerServeToolResponse)(nil),        // 9: snakepit.v1.PeerServeToolResponse
-	(*PeerCloseSessionRequest)(nil),      // 10: snakepit.v1.PeerCloseSessionRequest
-	(*PeerCloseSessionResponse)(nil),     // 11: snakepit.v1.PeerCloseSessionResponse
-	(*PeerCloseIdleSessionRequest)(nil),  // 12: snakepit.v1.PeerCloseIdleSessionRequest
-	(*PeerCloseIdleSessionResponse)(nil), // 13: snakepit.v1.PeerCloseIdleSessionResponse
-	(*PeerCopySessionRequest)(nil),       // 14: snakepit.v1.PeerCopySessionRequest
-	(*PeerCopySessionResponse)(nil),      // 15: snakepit.v1.PeerCopySessionResponse
-	(*PeerSaveSessionRequest)(nil),       // 16: snakepit.v1.PeerSaveSessionRequest
-	(*PeerSaveSessionResponse)(nil),      // 17: snakepit.v1.PeerSaveSessionResponse
-	(*PeerGetSessionUseRequest)(nil),     // 18: snakepit.v1.PeerGetSessionUseRequest
-	(*PeerGetSessionUseResponse)(nil),    // 19: snakepit.v1.PeerGetSessionUseResponse
-	(*PeerHandOverRequest)(nil),          // 20: snakepit.v1.PeerHandOverRequest
-	(*PeerSaved)(nil),                    // 21: snakepit.v1.PeerSaved
-	(*PeerHandOverResponse)(nil),         // 22: snakepit.v1.PeerHandOverResponse
-	(*PeerMoveSessionRequest)(nil),       // 23: snakepit.v1.PeerMoveSessionRequest
-	(*PeerMoveSessionResponse)(nil),      // 24: snakepit.v1.PeerMoveSessionResponse
-	(*PeerRoomRequest)(nil),              // 25: snakepit.v1.PeerRoomRequest
-	(*PeerRoomResponse)(nil),             // 26: snakepit.v1.PeerRoomResponse
-	nil,                                  // 27: snakepit.v1.PeerInvocation.MetadataEntry
-	nil,                                  // 28: snakepit.v1.PeerRoomResponse.PoolsEntry
-	(*Invocation)(nil),                   // 29: snakepit.v1.Invocation
-	(*Progress)(nil),                     // 30: snakepit.v1.Progress
-	(*MemoryRecord)(nil),                 // 31: snakepit.v1.MemoryRecord
-	(*SessionUse)(nil),                   // 32: snakepit.v1.SessionUse
+	(*PeerOpenRequest)(nil),               // 0: snakepit.v1.PeerOpenRequest
+	(*PeerCall)(nil),                      // 1: snakepit.v1.PeerCall
+	(*PeerCaller)(nil),                    // 2: snakepit.v1.PeerCaller
+	(*PeerOpenResponse)(nil),              // 3: snakepit.v1.PeerOpenResponse
+	(*PeerChunk)(nil),                     // 4: snakepit.v1.PeerChunk
+	(*PeerResult)(nil),                    // 5: snakepit.v1.PeerResult
+	(*PeerPlace)(nil),                     // 6: snakepit.v1.PeerPlace
+	(*PeerServeToolRequest)(nil),          // 7: snakepit.v1.PeerServeToolRequest
+	(*PeerInvocation)(nil),                // 8: snakepit.v1.PeerInvocation
+	(*PeerServeToolResponse)(nil),         // 9: snakepit.v1.PeerServeToolResponse
+	(*PeerCloseSessionRequest)(nil),       // 10: snakepit.v1.PeerCloseSessionRequest
+	(*PeerCloseSessionResponse)(nil),      // 11: snakepit.v1.PeerCloseSessionResponse
+	(*PeerCloseIdleSessionRequest)(nil),   // 12: snakepit.v1.PeerCloseIdleSessionRequest
+	(*PeerCloseIdleSessionResponse)(nil),  // 13: snakepit.v1.PeerCloseIdleSessionResponse
+	(*PeerCopySessionRequest)(nil),        // 14: snakepit.v1.PeerCopySessionRequest
+	(*PeerCopySessionResponse)(nil),       // 15: snakepit.v1.PeerCopySessionResponse
+	(*PeerMoveSessionToPoolRequest)(nil),  // 16: snakepit.v1.PeerMoveSessionToPoolRequest
+	(*PeerMoveSessionToPoolResponse)(nil), // 17: snakepit.v1.PeerMoveSessionToPoolResponse
+	(*PeerSaveSessionRequest)(nil),        // 18: snakepit.v1.PeerSaveSessionRequest
+	(*PeerSaveSessionResponse)(nil),       // 19: snakepit.v1.PeerSaveSessionResponse
+	(*PeerGetSessionUseRequest)(nil),      // 20: snakepit.v1.PeerGetSessionUseRequest
+	(*PeerGetSessionUseResponse)(nil),     // 21: snakepit.v1.PeerGetSessionUseResponse
+	(*PeerHandOverRequest)(nil),           // 22: snakepit.v1.PeerHandOverRequest
+	(*PeerSaved)(nil),                     // 23: snakepit.v1.PeerSaved
+	(*PeerHandOverResponse)(nil),          // 24: snakepit.v1.PeerHandOverResponse
+	(*PeerMoveSessionRequest)(nil),        // 25: snakepit.v1.PeerMoveSessionRequest
+	(*PeerMoveSessionResponse)(nil),       // 26: snakepit.v1.PeerMoveSessionResponse
+	(*PeerRoomRequest)(nil),               // 27: snakepit.v1.PeerRoomRequest
+	(*PeerRoomResponse)(nil),              // 28: snakepit.v1.PeerRoomResponse
+	nil,                                   // 29: snakepit.v1.PeerInvocation.MetadataEntry
+	nil,                                   // 30: snakepit.v1.PeerRoomResponse.PoolsEntry
+	(*Invocation)(nil),                    // 31: snakepit.v1.Invocation
+	(*Progress)(nil),                      // 32: snakepit.v1.Progress
+	(*MemoryRecord)(nil),                  // 33: snakepit.v1.MemoryRecord
+	(*SessionUse)(nil),                    // 34: snakepit.v1.SessionUse
 }
 var file_snakepit_v1_peer_proto_depIdxs = []int32{
 	1,  // 0: snakepit.v1.PeerOpenRequest.call:type_name -> snakepit.v1.PeerCall
-	29, // 1: snakepit.v1.PeerCall.invocation:type_name -> snakepit.v1.Invocation
+	31, // 1: snakepit.v1.PeerCall.invocation:type_name -> snakepit.v1.Invocation
 	2,  // 2: snakepit.v1.PeerCall.callers:type_name -> snakepit.v1.PeerCaller
 	6,  // 3: snakepit.v1.PeerOpenResponse.opened:type_name -> snakepit.v1.PeerPlace
-	30, // 4: snakepit.v1.PeerOpenResponse.progress:type_name -> snakepit.v1.Progress
+	32, // 4: snakepit.v1.PeerOpenResponse.progress:type_name -> snakepit.v1.Progress
 	4,  // 5: snakepit.v1.PeerOpenResponse.chunk:type_name -> snakepit.v1.PeerChunk
 	5,  // 6: snakepit.v1.PeerOpenResponse.result:type_name -> snakepit.v1.PeerResult
 	8,  // 7: snakepit.v1.PeerServeToolRequest.invocation:type_name -> snakepit.v1.PeerInvocation
-	27, // 8: snakepit.v1.PeerInvocation.metadata:type_name -> snakepit.v1.PeerInvocation.MetadataEntry
+	29, // 8: snakepit.v1.PeerInvocation.metadata:type_name -> snakepit.v1.PeerInvocation.MetadataEntry
 	2,  // 9: snakepit.v1.PeerInvocation.callers:type_name -> snakepit.v1.PeerCaller
-	31, // 10: snakepit.v1.PeerSaveSessionResponse.memory:type_name -> snakepit.v1.MemoryRecord
-	32, // 11: snakepit.v1.PeerGetSessionUseResponse.use:type_name -> snakepit.v1.SessionUse
-	21, // 12: snakepit.v1.PeerHandOverRequest.saved:type_name -> snakepit.v1.PeerSaved
-	28, // 13: snakepit.v1.PeerRoomResponse.pools:type_name -> snakepit.v1.PeerRoomResponse.PoolsEntry
+	33, // 10: snakepit.v1.PeerSaveSessionResponse.memory:type_name -> snakepit.v1.MemoryRecord
+	34, // 11: snakepit.v1.PeerGetSessionUseResponse.use:type_name -> snakepit.v1.SessionUse
+	23, // 12: snakepit.v1.PeerHandOverRequest.saved:type_name -> snakepit.v1.PeerSaved
+	30, // 13: snakepit.v1.PeerRoomResponse.pools:type_name -> snakepit.v1.PeerRoomResponse.PoolsEntry
 	0,  // 14: snakepit.v1.Peer.Open:input_type -> snakepit.v1.PeerOpenRequest
 	7,  // 15: snakepit.v1.Peer.ServeTool:input_type -> snakepit.v1.PeerServeToolRequest
 	10, // 16: snakepit.v1.Peer.CloseSession:input_type -> snakepit.v1.PeerCloseSessionRequest
 	12, // 17: snakepit.v1.Peer.CloseIdleSession:input_type -> snakepit.v1.PeerCloseIdleSessionRequest
 	14, // 18: snakepit.v1.Peer.CopySession:input_type -> snakepit.v1.PeerCopySessionRequest
-	16, // 19: snakepit.v1.Peer.SaveSession:input_type -> snakepit.v1.PeerSaveSessionRequest
-	18, // 20: snakepit.v1.Peer.GetSessionUse:input_type -> snakepit.v1.PeerGetSessionUseRequest
-	20, // 21: snakepit.v1.Peer.HandOver:input_type -> snakepit.v1.PeerHandOverRequest
-	23, // 22: snakepit.v1.Peer.MoveSession:input_type -> snakepit.v1.PeerMoveSessionRequest
-	25, // 23: snakepit.v1.Peer.Room:input_type -> snakepit.v1.PeerRoomRequest
-	3,  // 24: snakepit.v1.Peer.Open:output_type -> snakepit.v1.PeerOpenResponse
-	9,  // 25: snakepit.v1.Peer.ServeTool:output_type -> snakepit.v1.PeerServeToolResponse
-	11, // 26: snakepit.v1.Peer.CloseSession:output_type -> snakepit.v1.PeerCloseSessionResponse
-	13, // 27: snakepit.v1.Peer.CloseIdleSession:output_type -> snakepit.v1.PeerCloseIdleSessionResponse
-	15, // 28: snakepit.v1.Peer.CopySession:output_type -> snakepit.v1.PeerCopySessionResponse
-	17, // 29: snakepit.v1.Peer.SaveSession:output_type -> snakepit.v1.PeerSaveSessionResponse
-	19, // 30: snakepit.v1.Peer.GetSessionUse:output_type -> snakepit.v1.PeerGetSessionUseResponse
-	22, // 31: snakepit.v1.Peer.HandOver:output_type -> snakepit.v1.PeerHandOverResponse
-	24, // 32: snakepit.v1.Peer.MoveSession:output_type -> snakepit.v1.PeerMoveSessionResponse
-	26, // 33: snakepit.v1.Peer.Room:output_type -> snakepit.v1.PeerRoomResponse
-	24, // [24:34] is the sub-list for method output_type
-	14, // [14:24] is the sub-list for method input_type
+	16, // 19: snakepit.v1.Peer.MoveSessionToPool:input_type -> snakepit.v1.PeerMoveSessionToPoolRequest
+	18, // 20: snakepit.v1.Peer.SaveSession:input_type -> snakepit.v1.PeerSaveSessionRequest
+	20, // 21: snakepit.v1.Peer.GetSessionUse:input_type -> snakepit.v1.PeerGetSessionUseRequest
+	22, // 22: snakepit.v1.Peer.HandOver:input_type -> snakepit.v1.PeerHandOverRequest
+	25, // 23: snakepit.v1.Peer.MoveSession:input_type -> snakepit.v1.PeerMoveSessionRequest
+	27, // 24: snakepit.v1.Peer.Room:input_type -> snakepit.v1.PeerRoomRequest
+	3,  // 25: snakepit.v1.Peer.Open:output_type -> snakepit.v1.PeerOpenResponse
+	9,  // 26: snakepit.v1.Peer.ServeTool:output_type -> snakepit.v1.PeerServeToolResponse
+	11, // 27: snakepit.v1.Peer.CloseSession:output_type -> snakepit.v1.PeerCloseSessionResponse
+	13, // 28: snakepit.v1.Peer.CloseIdleSession:output_type -> snakepit.v1.PeerCloseIdleSessionResponse
+	15, // 29: snakepit.v1.Peer.CopySession:output_type -> snakepit.v1.PeerCopySessionResponse
+	17, // 30: snakepit.v1.Peer.MoveSessionToPool:output_type -> snakepit.v1.PeerMoveSessionToPoolResponse
+	19, // 31: snakepit.v1.Peer.SaveSession:output_type -> snakepit.v1.PeerSaveSessionResponse
+	21, // 32: snakepit.v1.Peer.GetSessionUse:output_type -> snakepit.v1.PeerGetSessionUseResponse
+	24, // 33: snakepit.v1.Peer.HandOver:output_type -> snakepit.v1.PeerHandOverResponse
+	26, // 34: snakepit.v1.Peer.MoveSession:output_type -> snakepit.v1.PeerMoveSessionResponse
+	28, // 35: snakepit.v1.Peer.Room:output_type -> snakepit.v1.PeerRoomResponse
+	25, // [25:36] is the sub-list for method output_type
+	14, // [14:25] is the sub-list for method input_type
 	14, // [14:14] is the sub-list for extension type_name
 	14, // [14:14] is the sub-list for extension extendee
 	0,  // [0:14] is the sub-list for field type_name
@@ -1891,7 +2002,7 @@ func file_snakepit_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_peer_proto_rawDesc), len(file_snakepit_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   29,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

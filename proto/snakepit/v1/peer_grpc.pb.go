@@ -19,16 +19,17 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Peer_Open_FullMethodName             = "/snakepit.v1.Peer/Open"
-	Peer_ServeTool_FullMethodName        = "/snakepit.v1.Peer/ServeTool"
-	Peer_CloseSession_FullMethodName     = "/snakepit.v1.Peer/CloseSession"
-	Peer_CloseIdleSession_FullMethodName = "/snakepit.v1.Peer/CloseIdleSession"
-	Peer_CopySession_FullMethodName      = "/snakepit.v1.Peer/CopySession"
-	Peer_SaveSession_FullMethodName      = "/snakepit.v1.Peer/SaveSession"
-	Peer_GetSessionUse_FullMethodName    = "/snakepit.v1.Peer/GetSessionUse"
-	Peer_HandOver_FullMethodName         = "/snakepit.v1.Peer/HandOver"
-	Peer_MoveSession_FullMethodName      = "/snakepit.v1.Peer/MoveSession"
-	Peer_Room_FullMethodName             = "/snakepit.v1.Peer/Room"
+	Peer_Open_FullMethodName              = "/snakepit.v1.Peer/Open"
+	Peer_ServeTool_FullMethodName         = "/snakepit.v1.Peer/ServeTool"
+	Peer_CloseSession_FullMethodName      = "/snakepit.v1.Peer/CloseSession"
+	Peer_CloseIdleSession_FullMethodName  = "/snakepit.v1.Peer/CloseIdleSession"
+	Peer_CopySession_FullMethodName       = "/snakepit.v1.Peer/CopySession"
+	Peer_MoveSessionToPool_FullMethodName = "/snakepit.v1.Peer/MoveSessionToPool"
+	Peer_SaveSession_FullMethodName       = "/snakepit.v1.Peer/SaveSession"
+	Peer_GetSessionUse_FullMethodName     = "/snakepit.v1.Peer/GetSessionUse"
+	Peer_HandOver_FullMethodName          = "/snakepit.v1.Peer/HandOver"
+	Peer_MoveSession_FullMethodName       = "/snakepit.v1.Peer/MoveSession"
+	Peer_Room_FullMethodName              = "/snakepit.v1.Peer/Room"
 )
 
 // PeerClient is the client API for Peer service.
@@ -57,6 +58,8 @@ type PeerClient interface {
 	CloseIdleSession(ctx context.Context, in *PeerCloseIdleSessionRequest, opts ...grpc.CallOption) (*PeerCloseIdleSessionResponse, error)
 	// CopySession copies a session that the node owns. It's never handed on.
 	CopySession(ctx context.Context, in *PeerCopySessionRequest, opts ...grpc.CallOption) (*PeerCopySessionResponse, error)
+	// MoveSessionToPool gives a session that the node owns to another pool. It's never handed on.
+	MoveSessionToPool(ctx context.Context, in *PeerMoveSessionToPoolRequest, opts ...grpc.CallOption) (*PeerMoveSessionToPoolResponse, error)
 	// SaveSession stores what the save hook of a session that the node owns gives, for a backup. It's never handed on.
 	SaveSession(ctx context.Context, in *PeerSaveSessionRequest, opts ...grpc.CallOption) (*PeerSaveSessionResponse, error)
 	// GetSessionUse says how a session that the node owns is used. It's never handed on.
@@ -129,6 +132,16 @@ func (c *peerClient) CopySession(ctx context.Context, in *PeerCopySessionRequest
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(PeerCopySessionResponse)
 	err := c.cc.Invoke(ctx, Peer_CopySession_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *peerClient) MoveSessionToPool(ctx context.Context, in *PeerMoveSessionToPoolRequest, opts ...grpc.CallOption) (*PeerMoveSessionToPoolResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PeerMoveSessionToPoolResponse)
+	err := c.cc.Invoke(ctx, Peer_MoveSessionToPool_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -214,6 +227,8 @@ type PeerServer interface {
 	CloseIdleSession(context.Context, *PeerCloseIdleSessionRequest) (*PeerCloseIdleSessionResponse, error)
 	// CopySession copies a session that the node owns. It's never handed on.
 	CopySession(context.Context, *PeerCopySessionRequest) (*PeerCopySessionResponse, error)
+	// MoveSessionToPool gives a session that the node owns to another pool. It's never handed on.
+	MoveSessionToPool(context.Context, *PeerMoveSessionToPoolRequest) (*PeerMoveSessionToPoolResponse, error)
 	// SaveSession stores what the save hook of a session that the node owns gives, for a backup. It's never handed on.
 	SaveSession(context.Context, *PeerSaveSessionRequest) (*PeerSaveSessionResponse, error)
 	// GetSessionUse says how a session that the node owns is used. It's never handed on.
@@ -250,6 +265,9 @@ func (UnimplementedPeerServer) CloseIdleSession(context.Context, *PeerCloseIdleS
 }
 func (UnimplementedPeerServer) CopySession(context.Context, *PeerCopySessionRequest) (*PeerCopySessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CopySession not implemented")
+}
+func (UnimplementedPeerServer) MoveSessionToPool(context.Context, *PeerMoveSessionToPoolRequest) (*PeerMoveSessionToPoolResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method MoveSessionToPool not implemented")
 }
 func (UnimplementedPeerServer) SaveSession(context.Context, *PeerSaveSessionRequest) (*PeerSaveSessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SaveSession not implemented")
@@ -355,6 +373,24 @@ func _Peer_CopySession_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Peer_MoveSessionToPool_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PeerMoveSessionToPoolRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServer).MoveSessionToPool(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Peer_MoveSessionToPool_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServer).MoveSessionToPool(ctx, req.(*PeerMoveSessionToPoolRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Peer_SaveSession_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(PeerSaveSessionRequest)
 	if err := dec(in); err != nil {
@@ -452,6 +488,10 @@ var Peer_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CopySession",
 			Handler:    _Peer_CopySession_Handler,
+		},
+		{
+			MethodName: "MoveSessionToPool",
+			Handler:    _Peer_MoveSessionToPool_Handler,
 		},
 		{
 			MethodName: "SaveSession",

@@ -204,6 +204,7 @@ type RegistryCommand struct {
 	//	*RegistryCommand_SetMemoryNodes
 	//	*RegistryCommand_OpenCopy
 	//	*RegistryCommand_PatchMemory
+	//	*RegistryCommand_SetSessionPool
 	Command       isRegistryCommand_Command `protobuf_oneof:"command"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -514,6 +515,15 @@ func (x *RegistryCommand) GetPatchMemory() *PatchMemory {
 	return nil
 }
 
+func (x *RegistryCommand) GetSetSessionPool() *SetSessionPool {
+	if x != nil {
+		if x, ok := x.Command.(*RegistryCommand_SetSessionPool); ok {
+			return x.SetSessionPool
+		}
+	}
+	return nil
+}
+
 type isRegistryCommand_Command interface {
 	isRegistryCommand_Command()
 }
@@ -663,6 +673,11 @@ type RegistryCommand_PatchMemory struct {
 	PatchMemory *PatchMemory `protobuf:"bytes,180,opt,name=patch_memory,json=patchMemory,proto3,oneof"`
 }
 
+type RegistryCommand_SetSessionPool struct {
+	// Gives a session another pool.
+	SetSessionPool *SetSessionPool `protobuf:"bytes,220,opt,name=set_session_pool,json=setSessionPool,proto3,oneof"`
+}
+
 func (*RegistryCommand_OpenSession) isRegistryCommand_Command() {}
 
 func (*RegistryCommand_BindSession) isRegistryCommand_Command() {}
@@ -720,6 +735,8 @@ func (*RegistryCommand_SetMemoryNodes) isRegistryCommand_Command() {}
 func (*RegistryCommand_OpenCopy) isRegistryCommand_Command() {}
 
 func (*RegistryCommand_PatchMemory) isRegistryCommand_Command() {}
+
+func (*RegistryCommand_SetSessionPool) isRegistryCommand_Command() {}
 
 // OpenSession records a session, unless one of its id is there already.
 type OpenSession struct {
@@ -4838,6 +4855,70 @@ func (x *SetMemoryNodes) GetNodes() []string {
 	return nil
 }
 
+// SetSessionPool gives a session another pool, no home, and a new epoch.
+type SetSessionPool struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The epoch that the session must have.
+	Epoch uint64 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// The pool's name.
+	Pool          string `protobuf:"bytes,3,opt,name=pool,proto3" json:"pool,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetSessionPool) Reset() {
+	*x = SetSessionPool{}
+	mi := &file_snakepit_v1_registry_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetSessionPool) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetSessionPool) ProtoMessage() {}
+
+func (x *SetSessionPool) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_registry_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetSessionPool.ProtoReflect.Descriptor instead.
+func (*SetSessionPool) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *SetSessionPool) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *SetSessionPool) GetEpoch() uint64 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
+func (x *SetSessionPool) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
 // OpenCopy records a session with the owner, the settings, the state and the checkpoint
 // of another.
 type OpenCopy struct {
@@ -4858,7 +4939,7 @@ type OpenCopy struct {
 
 func (x *OpenCopy) Reset() {
 	*x = OpenCopy{}
-	mi := &file_snakepit_v1_registry_proto_msgTypes[54]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4870,7 +4951,7 @@ func (x *OpenCopy) String() string {
 func (*OpenCopy) ProtoMessage() {}
 
 func (x *OpenCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_registry_proto_msgTypes[54]
+	mi := &file_snakepit_v1_registry_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4883,7 +4964,7 @@ func (x *OpenCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenCopy.ProtoReflect.Descriptor instead.
 func (*OpenCopy) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{54}
+	return file_snakepit_v1_registry_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *OpenCopy) GetSource() string {
@@ -4930,7 +5011,7 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x1a\n" +
 	"\banswered\x18\x03 \x01(\x04R\banswered\x128\n" +
-	"\bcommands\x18\x04 \x03(\v2\x1c.snakepit.v1.RegistryCommandR\bcommands\"\xfb\x0e\n" +
+	"\bcommands\x18\x04 \x03(\v2\x1c.snakepit.v1.RegistryCommandR\bcommands\"\xc5\x0f\n" +
 	"\x0fRegistryCommand\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12=\n" +
 	"\fopen_session\x18\x02 \x01(\v2\x18.snakepit.v1.OpenSessionH\x00R\vopenSession\x12=\n" +
@@ -4968,7 +5049,8 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"set_memory\x18\x96\x01 \x01(\v2\x16.snakepit.v1.SetMemoryH\x00R\tsetMemory\x12H\n" +
 	"\x10set_memory_nodes\x18\x97\x01 \x01(\v2\x1b.snakepit.v1.SetMemoryNodesH\x00R\x0esetMemoryNodes\x125\n" +
 	"\topen_copy\x18\x98\x01 \x01(\v2\x15.snakepit.v1.OpenCopyH\x00R\bopenCopy\x12>\n" +
-	"\fpatch_memory\x18\xb4\x01 \x01(\v2\x18.snakepit.v1.PatchMemoryH\x00R\vpatchMemoryB\t\n" +
+	"\fpatch_memory\x18\xb4\x01 \x01(\v2\x18.snakepit.v1.PatchMemoryH\x00R\vpatchMemory\x12H\n" +
+	"\x10set_session_pool\x18\xdc\x01 \x01(\v2\x1b.snakepit.v1.SetSessionPoolH\x00R\x0esetSessionPoolB\t\n" +
 	"\acommand\"q\n" +
 	"\vOpenSession\x124\n" +
 	"\asession\x18\x01 \x01(\v2\x1a.snakepit.v1.SessionRecordR\asession\x12\x14\n" +
@@ -5289,7 +5371,11 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\x0eSetMemoryNodes\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\bmanifest\x18\x02 \x01(\fR\bmanifest\x12\x14\n" +
-	"\x05nodes\x18\x03 \x03(\tR\x05nodes\"\xa4\x01\n" +
+	"\x05nodes\x18\x03 \x03(\tR\x05nodes\"J\n" +
+	"\x0eSetSessionPool\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x12\n" +
+	"\x04pool\x18\x03 \x01(\tR\x04pool\"\xa4\x01\n" +
 	"\bOpenCopy\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12!\n" +
 	"\fsource_epoch\x18\x02 \x01(\x04R\vsourceEpoch\x12\x0e\n" +
@@ -5318,7 +5404,7 @@ func file_snakepit_v1_registry_proto_rawDescGZIP() []byte {
 }
 
 var file_snakepit_v1_registry_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_snakepit_v1_registry_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
+var file_snakepit_v1_registry_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
 var file_snakepit_v1_registry_proto_goTypes = []any{
 	(NodeStatus)(0),               // 0: snakepit.v1.NodeStatus
 	(*RegistryEntry)(nil),         // 1: snakepit.v1.RegistryEntry
@@ -5375,13 +5461,14 @@ var file_snakepit_v1_registry_proto_goTypes = []any{
 	(*SetMemory)(nil),             // 52: snakepit.v1.SetMemory
 	(*PatchMemory)(nil),           // 53: snakepit.v1.PatchMemory
 	(*SetMemoryNodes)(nil),        // 54: snakepit.v1.SetMemoryNodes
-	(*OpenCopy)(nil),              // 55: snakepit.v1.OpenCopy
-	nil,                           // 56: snakepit.v1.SetPoolOverride.KnobsEntry
-	nil,                           // 57: snakepit.v1.SetPoolOverride.FormerEntry
-	nil,                           // 58: snakepit.v1.SessionRecord.MetadataEntry
-	(*durationpb.Duration)(nil),   // 59: google.protobuf.Duration
-	(*OfferedTool)(nil),           // 60: snakepit.v1.OfferedTool
-	(*timestamppb.Timestamp)(nil), // 61: google.protobuf.Timestamp
+	(*SetSessionPool)(nil),        // 55: snakepit.v1.SetSessionPool
+	(*OpenCopy)(nil),              // 56: snakepit.v1.OpenCopy
+	nil,                           // 57: snakepit.v1.SetPoolOverride.KnobsEntry
+	nil,                           // 58: snakepit.v1.SetPoolOverride.FormerEntry
+	nil,                           // 59: snakepit.v1.SessionRecord.MetadataEntry
+	(*durationpb.Duration)(nil),   // 60: google.protobuf.Duration
+	(*OfferedTool)(nil),           // 61: snakepit.v1.OfferedTool
+	(*timestamppb.Timestamp)(nil), // 62: google.protobuf.Timestamp
 }
 var file_snakepit_v1_registry_proto_depIdxs = []int32{
 	2,  // 0: snakepit.v1.RegistryEntry.commands:type_name -> snakepit.v1.RegistryCommand
@@ -5412,62 +5499,63 @@ var file_snakepit_v1_registry_proto_depIdxs = []int32{
 	42, // 25: snakepit.v1.RegistryCommand.write_claims:type_name -> snakepit.v1.WriteClaims
 	52, // 26: snakepit.v1.RegistryCommand.set_memory:type_name -> snakepit.v1.SetMemory
 	54, // 27: snakepit.v1.RegistryCommand.set_memory_nodes:type_name -> snakepit.v1.SetMemoryNodes
-	55, // 28: snakepit.v1.RegistryCommand.open_copy:type_name -> snakepit.v1.OpenCopy
+	56, // 28: snakepit.v1.RegistryCommand.open_copy:type_name -> snakepit.v1.OpenCopy
 	53, // 29: snakepit.v1.RegistryCommand.patch_memory:type_name -> snakepit.v1.PatchMemory
-	30, // 30: snakepit.v1.OpenSession.session:type_name -> snakepit.v1.SessionRecord
-	31, // 31: snakepit.v1.ClaimProcess.process:type_name -> snakepit.v1.WorkerProcess
-	29, // 32: snakepit.v1.RegisterNode.node:type_name -> snakepit.v1.NodeRecord
-	0,  // 33: snakepit.v1.SetNodeStatus.status:type_name -> snakepit.v1.NodeStatus
-	14, // 34: snakepit.v1.Rehome.moves:type_name -> snakepit.v1.MoveSession
-	16, // 35: snakepit.v1.SetState.changes:type_name -> snakepit.v1.StateChange
-	59, // 36: snakepit.v1.PauseNode.within:type_name -> google.protobuf.Duration
-	59, // 37: snakepit.v1.SetRehomeAfter.after:type_name -> google.protobuf.Duration
-	59, // 38: snakepit.v1.SetLeaseLength.length:type_name -> google.protobuf.Duration
-	30, // 39: snakepit.v1.RestoreSession.session:type_name -> snakepit.v1.SessionRecord
-	60, // 40: snakepit.v1.ToolSet.tools:type_name -> snakepit.v1.OfferedTool
-	56, // 41: snakepit.v1.SetPoolOverride.knobs:type_name -> snakepit.v1.SetPoolOverride.KnobsEntry
-	57, // 42: snakepit.v1.SetPoolOverride.former:type_name -> snakepit.v1.SetPoolOverride.FormerEntry
-	0,  // 43: snakepit.v1.NodeRecord.status:type_name -> snakepit.v1.NodeStatus
-	59, // 44: snakepit.v1.NodeRecord.rehome_after:type_name -> google.protobuf.Duration
-	59, // 45: snakepit.v1.NodeRecord.pause:type_name -> google.protobuf.Duration
-	59, // 46: snakepit.v1.NodeRecord.lease_length:type_name -> google.protobuf.Duration
-	59, // 47: snakepit.v1.SessionRecord.ttl:type_name -> google.protobuf.Duration
-	58, // 48: snakepit.v1.SessionRecord.metadata:type_name -> snakepit.v1.SessionRecord.MetadataEntry
-	61, // 49: snakepit.v1.SessionRecord.opened_at:type_name -> google.protobuf.Timestamp
-	28, // 50: snakepit.v1.SessionRecord.state:type_name -> snakepit.v1.StateEntry
-	51, // 51: snakepit.v1.SessionRecord.memory:type_name -> snakepit.v1.MemoryRecord
-	30, // 52: snakepit.v1.RegistryOutcome.session:type_name -> snakepit.v1.SessionRecord
-	31, // 53: snakepit.v1.RegistryOutcome.process:type_name -> snakepit.v1.WorkerProcess
-	29, // 54: snakepit.v1.RegistryOutcome.node:type_name -> snakepit.v1.NodeRecord
-	46, // 55: snakepit.v1.RegistryOutcome.claims:type_name -> snakepit.v1.ClaimRefusals
-	36, // 56: snakepit.v1.RegistryRecord.header:type_name -> snakepit.v1.SnapshotHeader
-	30, // 57: snakepit.v1.RegistryRecord.session:type_name -> snakepit.v1.SessionRecord
-	31, // 58: snakepit.v1.RegistryRecord.process:type_name -> snakepit.v1.WorkerProcess
-	37, // 59: snakepit.v1.RegistryRecord.origin:type_name -> snakepit.v1.SnapshotOrigin
-	39, // 60: snakepit.v1.RegistryRecord.end:type_name -> snakepit.v1.SnapshotEnd
-	29, // 61: snakepit.v1.RegistryRecord.node:type_name -> snakepit.v1.NodeRecord
-	34, // 62: snakepit.v1.RegistryRecord.offer:type_name -> snakepit.v1.SnapshotOffer
-	35, // 63: snakepit.v1.RegistryRecord.token:type_name -> snakepit.v1.SnapshotToken
-	27, // 64: snakepit.v1.RegistryRecord.override:type_name -> snakepit.v1.SetPoolOverride
-	41, // 65: snakepit.v1.RegistryRecord.shared:type_name -> snakepit.v1.SnapshotRecord
-	49, // 66: snakepit.v1.RegistryRecord.claim_clock:type_name -> snakepit.v1.SnapshotClaimClock
-	50, // 67: snakepit.v1.RegistryRecord.claims:type_name -> snakepit.v1.SnapshotClaims
-	38, // 68: snakepit.v1.SnapshotOrigin.outcomes:type_name -> snakepit.v1.SnapshotOutcome
-	32, // 69: snakepit.v1.SnapshotOutcome.outcome:type_name -> snakepit.v1.RegistryOutcome
-	43, // 70: snakepit.v1.WriteClaims.advance:type_name -> snakepit.v1.AdvanceClaimClock
-	45, // 71: snakepit.v1.WriteClaims.ends:type_name -> snakepit.v1.EndClaim
-	44, // 72: snakepit.v1.WriteClaims.claims:type_name -> snakepit.v1.NewClaim
-	47, // 73: snakepit.v1.ClaimRefusals.refusals:type_name -> snakepit.v1.ClaimRefusal
-	48, // 74: snakepit.v1.ClaimRefusal.held:type_name -> snakepit.v1.HeldClaim
-	61, // 75: snakepit.v1.MemoryRecord.taken_at:type_name -> google.protobuf.Timestamp
-	51, // 76: snakepit.v1.SetMemory.memory:type_name -> snakepit.v1.MemoryRecord
-	51, // 77: snakepit.v1.PatchMemory.memory:type_name -> snakepit.v1.MemoryRecord
-	61, // 78: snakepit.v1.OpenCopy.opened_at:type_name -> google.protobuf.Timestamp
-	79, // [79:79] is the sub-list for method output_type
-	79, // [79:79] is the sub-list for method input_type
-	79, // [79:79] is the sub-list for extension type_name
-	79, // [79:79] is the sub-list for extension extendee
-	0,  // [0:79] is the sub-list for field type_name
+	55, // 30: snakepit.v1.RegistryCommand.set_session_pool:type_name -> snakepit.v1.SetSessionPool
+	30, // 31: snakepit.v1.OpenSession.session:type_name -> snakepit.v1.SessionRecord
+	31, // 32: snakepit.v1.ClaimProcess.process:type_name -> snakepit.v1.WorkerProcess
+	29, // 33: snakepit.v1.RegisterNode.node:type_name -> snakepit.v1.NodeRecord
+	0,  // 34: snakepit.v1.SetNodeStatus.status:type_name -> snakepit.v1.NodeStatus
+	14, // 35: snakepit.v1.Rehome.moves:type_name -> snakepit.v1.MoveSession
+	16, // 36: snakepit.v1.SetState.changes:type_name -> snakepit.v1.StateChange
+	60, // 37: snakepit.v1.PauseNode.within:type_name -> google.protobuf.Duration
+	60, // 38: snakepit.v1.SetRehomeAfter.after:type_name -> google.protobuf.Duration
+	60, // 39: snakepit.v1.SetLeaseLength.length:type_name -> google.protobuf.Duration
+	30, // 40: snakepit.v1.RestoreSession.session:type_name -> snakepit.v1.SessionRecord
+	61, // 41: snakepit.v1.ToolSet.tools:type_name -> snakepit.v1.OfferedTool
+	57, // 42: snakepit.v1.SetPoolOverride.knobs:type_name -> snakepit.v1.SetPoolOverride.KnobsEntry
+	58, // 43: snakepit.v1.SetPoolOverride.former:type_name -> snakepit.v1.SetPoolOverride.FormerEntry
+	0,  // 44: snakepit.v1.NodeRecord.status:type_name -> snakepit.v1.NodeStatus
+	60, // 45: snakepit.v1.NodeRecord.rehome_after:type_name -> google.protobuf.Duration
+	60, // 46: snakepit.v1.NodeRecord.pause:type_name -> google.protobuf.Duration
+	60, // 47: snakepit.v1.NodeRecord.lease_length:type_name -> google.protobuf.Duration
+	60, // 48: snakepit.v1.SessionRecord.ttl:type_name -> google.protobuf.Duration
+	59, // 49: snakepit.v1.SessionRecord.metadata:type_name -> snakepit.v1.SessionRecord.MetadataEntry
+	62, // 50: snakepit.v1.SessionRecord.opened_at:type_name -> google.protobuf.Timestamp
+	28, // 51: snakepit.v1.SessionRecord.state:type_name -> snakepit.v1.StateEntry
+	51, // 52: snakepit.v1.SessionRecord.memory:type_name -> snakepit.v1.MemoryRecord
+	30, // 53: snakepit.v1.RegistryOutcome.session:type_name -> snakepit.v1.SessionRecord
+	31, // 54: snakepit.v1.RegistryOutcome.process:type_name -> snakepit.v1.WorkerProcess
+	29, // 55: snakepit.v1.RegistryOutcome.node:type_name -> snakepit.v1.NodeRecord
+	46, // 56: snakepit.v1.RegistryOutcome.claims:type_name -> snakepit.v1.ClaimRefusals
+	36, // 57: snakepit.v1.RegistryRecord.header:type_name -> snakepit.v1.SnapshotHeader
+	30, // 58: snakepit.v1.RegistryRecord.session:type_name -> snakepit.v1.SessionRecord
+	31, // 59: snakepit.v1.RegistryRecord.process:type_name -> snakepit.v1.WorkerProcess
+	37, // 60: snakepit.v1.RegistryRecord.origin:type_name -> snakepit.v1.SnapshotOrigin
+	39, // 61: snakepit.v1.RegistryRecord.end:type_name -> snakepit.v1.SnapshotEnd
+	29, // 62: snakepit.v1.RegistryRecord.node:type_name -> snakepit.v1.NodeRecord
+	34, // 63: snakepit.v1.RegistryRecord.offer:type_name -> snakepit.v1.SnapshotOffer
+	35, // 64: snakepit.v1.RegistryRecord.token:type_name -> snakepit.v1.SnapshotToken
+	27, // 65: snakepit.v1.RegistryRecord.override:type_name -> snakepit.v1.SetPoolOverride
+	41, // 66: snakepit.v1.RegistryRecord.shared:type_name -> snakepit.v1.SnapshotRecord
+	49, // 67: snakepit.v1.RegistryRecord.claim_clock:type_name -> snakepit.v1.SnapshotClaimClock
+	50, // 68: snakepit.v1.RegistryRecord.claims:type_name -> snakepit.v1.SnapshotClaims
+	38, // 69: snakepit.v1.SnapshotOrigin.outcomes:type_name -> snakepit.v1.SnapshotOutcome
+	32, // 70: snakepit.v1.SnapshotOutcome.outcome:type_name -> snakepit.v1.RegistryOutcome
+	43, // 71: snakepit.v1.WriteClaims.advance:type_name -> snakepit.v1.AdvanceClaimClock
+	45, // 72: snakepit.v1.WriteClaims.ends:type_name -> snakepit.v1.EndClaim
+	44, // 73: snakepit.v1.WriteClaims.claims:type_name -> snakepit.v1.NewClaim
+	47, // 74: snakepit.v1.ClaimRefusals.refusals:type_name -> snakepit.v1.ClaimRefusal
+	48, // 75: snakepit.v1.ClaimRefusal.held:type_name -> snakepit.v1.HeldClaim
+	62, // 76: snakepit.v1.MemoryRecord.taken_at:type_name -> google.protobuf.Timestamp
+	51, // 77: snakepit.v1.SetMemory.memory:type_name -> snakepit.v1.MemoryRecord
+	51, // 78: snakepit.v1.PatchMemory.memory:type_name -> snakepit.v1.MemoryRecord
+	62, // 79: snakepit.v1.OpenCopy.opened_at:type_name -> google.protobuf.Timestamp
+	80, // [80:80] is the sub-list for method output_type
+	80, // [80:80] is the sub-list for method input_type
+	80, // [80:80] is the sub-list for extension type_name
+	80, // [80:80] is the sub-list for extension extendee
+	0,  // [0:80] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_registry_proto_init() }
@@ -5506,6 +5594,7 @@ func file_snakepit_v1_registry_proto_init() {
 		(*RegistryCommand_SetMemoryNodes)(nil),
 		(*RegistryCommand_OpenCopy)(nil),
 		(*RegistryCommand_PatchMemory)(nil),
+		(*RegistryCommand_SetSessionPool)(nil),
 	}
 	file_snakepit_v1_registry_proto_msgTypes[15].OneofWrappers = []any{}
 	file_snakepit_v1_registry_proto_msgTypes[32].OneofWrappers = []any{
@@ -5530,7 +5619,7 @@ func file_snakepit_v1_registry_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_registry_proto_rawDesc), len(file_snakepit_v1_registry_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   58,
+			NumMessages:   59,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

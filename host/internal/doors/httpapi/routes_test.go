@@ -25,6 +25,7 @@ func TestEachRouteNeedsTheRoleOfTheManual(t *testing.T) {
 		"GET /v1/crashes": operators, "GET /v1/workers/{worker}/stacks": operators,
 		"POST /v1/workers/{worker}/drain": operators, "POST /v1/workers/{worker}/kill": operators,
 		"POST /v1/pools/{pool}/reload": operators, "PATCH /v1/pools/{pool}": operators, "POST /v1/sessions/{session}/move": operators,
+		"POST /v1/sessions/{session}/pool": operators,
 	}
 	var tokens []access.Token
 	for _, role := range everyone {

@@ -83,9 +83,9 @@ func (k *Keeper) checkKeys(s Session) error {
 	if d == nil || len(d.keysLeftOut()) == 0 {
 		return nil
 	}
-	const text = "session %q has keys that can't be pickled; delete them, or drop them with `snakepit sessions move`: %s"
+	const text = "session %q has keys that can't be pickled; delete them, or drop them with `snakepit sessions move SESSION NODE`: %s"
 	e := errdefs.New(errdefs.InvalidResult, text, s.ID(), describeLeftOut(d.keysLeftOut()))
-	e.Public = "a session has keys that can't be pickled; delete them, or drop them with `snakepit sessions move`"
+	e.Public = "a session has keys that can't be pickled; delete them, or drop them with `snakepit sessions move SESSION NODE`"
 	return e
 }
 

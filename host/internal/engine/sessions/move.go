@@ -153,33 +153,39 @@ func explainFenced(err error) error {
 	return &e
 }
 
-// prepare has the home save the session, and sends the saved bytes to the other node.
-func (m *move) prepare(ctx context.Context, s State) error {
+// seal has the home save the session, and records a checkpoint with all of the session's memory.
+func (m *move) seal(ctx context.Context, s State) (*departure, error) {
 	if err := ctx.Err(); err != nil {
-		return errdefs.Ended(ctx, "before the session was moved")
+		return nil, errdefs.Ended(ctx, "before the session was moved")
 	}
 	if err := m.lifecycle.Owns(s.Record); err != nil {
-		return err
+		return nil, err
 	}
-	d := departure{lifecycle: m.lifecycle, rules: m.reason.rules(), session: m.session, home: m.lifecycle.pools.Member(s.Record.Home), makeWay: m.makeWay}
-	if err := m.depart(ctx, &d); err != nil {
+	d := &departure{lifecycle: m.lifecycle, rules: m.reason.rules(), session: m.session, home: m.lifecycle.pools.Member(s.Record.Home), makeWay: m.makeWay}
+	if err := m.depart(ctx, d); err != nil {
+		return nil, err
+	}
+	m.takePlace(ctx) // The move may have released its place while it waited for a slot of the home.
+	if m.session.Busy() {
+		return nil, errdefs.New(errdefs.WorkerHung, "the hook that saves the session doesn't stop")
+	}
+	next := durability.NodeMove{To: m.to.Node, Saved: d.saved, NeedsAllKeys: m.reason.needsAllKeys, RoomCheck: m.to.roomCheck}
+	return d, m.lifecycle.Memory.SealForNode(ctx, m.session.Durable(), next)
+}
+
+// prepare seals the session, and sends the saved bytes to the other node.
+func (m *move) prepare(ctx context.Context, s State) error {
+	d, err := m.seal(ctx, s)
+	if err != nil {
 		return err
 	}
 	saved := d.saved
-	m.takePlace(ctx) // The move may have released its place while it waited for a slot of the home.
-	if m.session.Busy() {
-		return errdefs.New(errdefs.WorkerHung, "the hook that saves the session doesn't stop")
-	}
-	next := durability.NodeMove{To: m.to.Node, Saved: saved, NeedsAllKeys: m.reason.needsAllKeys, RoomCheck: m.to.roomCheck}
-	if err := m.lifecycle.Memory.SealForNode(ctx, m.session.Durable(), next); err != nil {
-		return err
-	}
 	if len(saved) == 0 {
 		return nil
 	}
 	bounded, cancel := context.WithTimeout(ctx, m.lifecycle.cfg.SaveTimeout)
 	defer cancel()
-	err := m.lifecycle.cfg.Peers.HandOver(bounded, m.to.Node, driver.SavedSession{ID: m.from.ID, Epoch: m.from.Epoch, Saved: saved})
+	err = m.lifecycle.cfg.Peers.HandOver(bounded, m.to.Node, driver.SavedSession{ID: m.from.ID, Epoch: m.from.Epoch, Saved: saved})
 	m.savedSent = err == nil || errdefs.ReasonOf(err) != errdefs.HostUnreachable || errdefs.MayHaveRun(err)
 	if errdefs.ReasonOf(err) == errdefs.PayloadTooLarge {
 		m.savedSent = false

@@ -45,7 +45,7 @@ var (
 	forLastMajority = Reason{turn: turnIfIdle, wait: waitBriefly, save: saveLastRequired, stores: true, freesOwnWorker: true}
 )
 
-// A moveReason is why a session leaves this node. Only a move accepts a moveReason, and Depart doesn't, since the saved
+// A moveReason is why a session leaves this node, or its pool. Only a move accepts a moveReason, and Depart doesn't, since the saved
 // bytes must go to the next owner. The session keeps its home until the registry has recorded that owner, and gets its
 // close hook afterwards.
 type moveReason struct {
@@ -64,6 +64,8 @@ var (
 	// forDrain applies to the moves of a drain. It's forMoveByHand with needsAllKeys, because a finished drain reports
 	// that nothing was lost.
 	forDrain = moveReason{turn: turnNext, wait: waitPatiently, save: saveUnlessWaived, needsAllKeys: true}
+	// forOtherPool applies when the session stays on this node, and goes to another pool.
+	forOtherPool = moveReason{wait: waitPatiently, save: saveUnlessWaived, needsAllKeys: true}
 	// forNodeStop applies when this node stops, or no longer has the session's pool.
 	forNodeStop = moveReason{turn: turnNext, wait: waitPatiently, save: saveMayFail}
 	// forSpreading applies when Spread moves a sleeping session before a call wakes it. The session has no home, so no

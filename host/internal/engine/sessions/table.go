@@ -219,5 +219,7 @@ func (t *Table) remove(s *Entry) {
 
 // otherPool returns the error for a call that asks for a pool other than its session's pool.
 func otherPool(id driver.SessionID, has, asked string) error {
-	return errdefs.New(errdefs.InvalidArguments, "session %q belongs to pool %s, not %s", names.Cut(string(id)), has, asked)
+	e := errdefs.New(errdefs.InvalidArguments, "session %q belongs to pool %s, not %s", names.Cut(string(id)), has, asked)
+	e.Hint = "name no pool in the call, or move the session with `snakepit sessions move SESSION --pool " + asked + "`"
+	return e
 }

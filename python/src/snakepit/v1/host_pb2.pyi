@@ -655,6 +655,19 @@ class CopySessionResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
 
+class MoveSessionToPoolRequest(_message.Message):
+    __slots__ = ("session", "pool")
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    POOL_FIELD_NUMBER: _ClassVar[int]
+    session: str
+    pool: str
+    def __init__(self, session: _Optional[str] = ..., pool: _Optional[str] = ...) -> None: ...
+
+class MoveSessionToPoolResponse(_message.Message):
+    __slots__ = ()
+    FROM_FIELD_NUMBER: _ClassVar[int]
+    def __init__(self, **kwargs) -> None: ...
+
 class UpgradeRequest(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...

@@ -106,6 +106,11 @@ class HostStub(object):
                 request_serializer=snakepit_dot_v1_dot_host__pb2.CopySessionRequest.SerializeToString,
                 response_deserializer=snakepit_dot_v1_dot_host__pb2.CopySessionResponse.FromString,
                 _registered_method=True)
+        self.MoveSessionToPool = channel.unary_unary(
+                '/snakepit.v1.Host/MoveSessionToPool',
+                request_serializer=snakepit_dot_v1_dot_host__pb2.MoveSessionToPoolRequest.SerializeToString,
+                response_deserializer=snakepit_dot_v1_dot_host__pb2.MoveSessionToPoolResponse.FromString,
+                _registered_method=True)
         self.Upgrade = channel.unary_unary(
                 '/snakepit.v1.Host/Upgrade',
                 request_serializer=snakepit_dot_v1_dot_host__pb2.UpgradeRequest.SerializeToString,
@@ -251,6 +256,14 @@ class HostServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def MoveSessionToPool(self, request, context):
+        """MoveSessionToPool gives a session to another pool, once a worker with that pool's code has loaded its memory.
+        Errors: session_not_found; pool_not_found; conflict; version_mismatch.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def Upgrade(self, request, context):
         """Upgrade starts the host's program anew, which takes over: the listener at
         once, workers and sessions when the running calls have ended. It returns when
@@ -386,6 +399,11 @@ def add_HostServicer_to_server(servicer, server):
                     servicer.CopySession,
                     request_deserializer=snakepit_dot_v1_dot_host__pb2.CopySessionRequest.FromString,
                     response_serializer=snakepit_dot_v1_dot_host__pb2.CopySessionResponse.SerializeToString,
+            ),
+            'MoveSessionToPool': grpc.unary_unary_rpc_method_handler(
+                    servicer.MoveSessionToPool,
+                    request_deserializer=snakepit_dot_v1_dot_host__pb2.MoveSessionToPoolRequest.FromString,
+                    response_serializer=snakepit_dot_v1_dot_host__pb2.MoveSessionToPoolResponse.SerializeToString,
             ),
             'Upgrade': grpc.unary_unary_rpc_method_handler(
                     servicer.Upgrade,
@@ -781,6 +799,33 @@ class Host(object):
             '/snakepit.v1.Host/CopySession',
             snakepit_dot_v1_dot_host__pb2.CopySessionRequest.SerializeToString,
             snakepit_dot_v1_dot_host__pb2.CopySessionResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def MoveSessionToPool(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/snakepit.v1.Host/MoveSessionToPool',
+            snakepit_dot_v1_dot_host__pb2.MoveSessionToPoolRequest.SerializeToString,
+            snakepit_dot_v1_dot_host__pb2.MoveSessionToPoolResponse.FromString,
             options,
             channel_credentials,
             insecure,
