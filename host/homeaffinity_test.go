@@ -60,7 +60,7 @@ func TestFullQueueRefusesNoCallThatFollowsItsSession(t *testing.T) {
 		}
 		r.launcher.Worker(home).Crash()
 		synctest.Wait()
-		r.fails(driver.Request{Tool: "echo"}, errdefs.QueueFull)
+		r.fails(driver.Request{Tool: "echo", Session: "s"}, errdefs.QueueFull)
 		r.all(waiting)
 	})
 }

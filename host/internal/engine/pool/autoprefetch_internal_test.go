@@ -132,10 +132,13 @@ func TestNoCallIsPrefetchedPastAnotherCallerOrPriorityOrSession(t *testing.T) {
 func TestPrefetchedCallsCountAgainstTheQueue(t *testing.T) {
 	t.Parallel()
 	p := newAutoPool(3, revoking{}).run(2000, brief)
-	for range 4 {
+	for range 3 {
 		if g, _, err := p.ask(driver.Request{}); g == nil {
 			t.Fatalf("not given to the worker: %v", err)
 		}
+	}
+	if _, w, err := p.ask(driver.Request{}); w == nil {
+		t.Fatalf("half of the queue is in the worker, and the next call doesn't wait where it can give way: %v", err)
 	}
 	if _, _, err := p.ask(driver.Request{}); errdefs.ReasonOf(err) != errdefs.QueueFull {
 		t.Errorf("the fourth that waits: %v", err)
