@@ -48,7 +48,8 @@ func (o pairOutput) quote() string {
 	}
 	defer func() { _ = readable.Close() }() // only read
 	text, _ := io.ReadAll(io.NewSectionReader(readable, max(o.begin, info.Size()-maxQuoted), maxQuoted))
-	if text = bytes.TrimSpace(text); len(text) == 0 {
+	text = bytes.TrimSpace(text)
+	if len(text) == 0 {
 		return ""
 	}
 	return fmt.Sprintf("; it has printed %q", text)

@@ -73,7 +73,7 @@ func TestSubmitTxReturnsWhileTheHostCannotUseItsDatabase(t *testing.T) {
 	defer conn.Close(t.Context())
 	tx, err := conn.Begin(t.Context())
 	r.must(err)
-	_, err = tx.Exec(t.Context(), "LOCK TABLE snakepit.store, snakepit.job")
+	_, err = tx.Exec(t.Context(), "LOCK TABLE snakepit_jobs.store, snakepit_jobs.job")
 	r.must(err)
 
 	job, err := postgres.SubmitTx(t.Context(), tx, c, "add", args{"item": "b"}, snakepit.Plan{After: time.Millisecond}, snakepit.Session("s"))
