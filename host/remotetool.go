@@ -14,9 +14,20 @@ import (
 )
 
 // NewReplica returns a name for a client that offers tools on this node. The name tells other nodes where the client is.
-func (h *Host) NewReplica() string { return rand.Text() + "@" + h.cfg.Node }
+func (h *Host) NewReplica() string {
+	if h.routes == nil {
+		return rand.Text()
+	}
+	return rand.Text() + "@" + h.routes.ownID()
+}
 
-// nodeOfReplica is empty for a name that is not from NewReplica.
+// ownID is what other nodes call this node. Config.Node may be its name instead.
+func (r *routes) ownID() string {
+	self, _ := r.owners.Self()
+	return self.Node
+}
+
+// nodeOfReplica returns a node's id, or "" if the name has none.
 func nodeOfReplica(name string) string {
 	_, node, _ := strings.Cut(name, "@")
 	return node
@@ -51,8 +62,8 @@ func (r *routes) serveTool(ctx context.Context, inv driver.Invocation) ([]byte, 
 // the others, beginning with a different one each time. The replica's node is last if it isn't known to offer the tool, since
 // the offer may be too new.
 func (r *routes) nodesForTool(tool, ofReplica string) []string {
-	self, offers := r.host.cfg.Node, r.host.catalog.Exposed(tool)
-	nodes := []string{self}
+	offers := r.host.catalog.Exposed(tool)
+	nodes := []string{r.ownID()}
 	first := r.nextOffer.Add(1)
 	for i := range offers {
 		nodes = append(nodes, offers[(first+uint64(i))%uint64(len(offers))].Node)
@@ -67,7 +78,7 @@ func (r *routes) nodesForTool(tool, ofReplica string) []string {
 }
 
 func (r *routes) serveToolAt(ctx context.Context, node string, inv driver.Invocation) (result []byte, mayTryNext bool, err error) {
-	if node == r.host.cfg.Node {
+	if node == r.ownID() {
 		result, hasBegun, err := r.host.tools.Serve(ctx, inv.Tool, inv.Payload)
 		return result, !hasBegun, err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/driver/drivertest"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -21,7 +22,8 @@ func (r *rig) offerAsReplica(f func(context.Context, []byte) ([]byte, error)) st
 }
 
 func TestHostToolFindsTheReplicaOfTheOuterCallOnAnyNode(t *testing.T) {
-	bubbleOf(t, 3, nil, func(n *nodes) {
+	named := func(id string, c *host.Config, _ *drivertest.Launcher) { c.Node = "name of " + id }
+	bubbleOf(t, 3, named, func(n *nodes) {
 		wantAnswer := func(node, replica, want string) {
 			n.Helper()
 			if got := string(n.rigs[node].must(driver.Request{Tool: "ask", Payload: []byte("lookup"), Replica: replica})); got != want {
