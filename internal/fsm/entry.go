@@ -215,6 +215,8 @@ func memorySubject(c *snakepitv1.RegistryCommand) string {
 		return "session " + c.SetMemoryNodes.GetId()
 	case *snakepitv1.RegistryCommand_OpenCopy:
 		return "session " + c.OpenCopy.GetId()
+	case *snakepitv1.RegistryCommand_SetSessionPool:
+		return "session " + c.SetSessionPool.GetId()
 	}
 	return "registry"
 }

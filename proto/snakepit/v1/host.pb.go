@@ -86,6 +86,9 @@ type Invocation struct {
 	// A call that sends no chunks is refused if its tool takes chunks. Without this, such a tool
 	// reads an empty stream.
 	RequiresInput bool `protobuf:"varint,24,opt,name=requires_input,json=requiresInput,proto3" json:"requires_input,omitempty"`
+	// ServeResponse.replica of the caller's own Serve stream. The host tools that the call needs
+	// run on that stream, if it offers them. A name that the host doesn't know has no effect.
+	Replica       string `protobuf:"bytes,25,opt,name=replica,proto3" json:"replica,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -286,6 +289,13 @@ func (x *Invocation) GetRequiresInput() bool {
 		return x.RequiresInput
 	}
 	return false
+}
+
+func (x *Invocation) GetReplica() string {
+	if x != nil {
+		return x.Replica
+	}
+	return ""
 }
 
 // HostCallRequest runs a tool.
@@ -765,7 +775,8 @@ type isServeRequest_Kind interface {
 }
 
 type ServeRequest_Offer struct {
-	// Offers a tool. Names that are taken are refused with exists.
+	// Offers a tool. Several streams may offer one name, if they agree on exposed and override.
+	// A name that is taken otherwise is refused with exists.
 	Offer *HostTool `protobuf:"bytes,1,opt,name=offer,proto3,oneof"`
 }
 
@@ -776,7 +787,7 @@ type ServeRequest_Result struct {
 
 type ServeRequest_Withdraw struct {
 	// Takes back the tool of this name. Its running calls go on. The host answers with
-	// withdrawn, also where the stream offers no such tool. A host that doesn't set
+	// withdrawn, also where the stream offers no such tool, and sends no call of the tool after that. A host that doesn't set
 	// ServeResponse.withdraws ignores this.
 	Withdraw string `protobuf:"bytes,3,opt,name=withdraw,proto3,oneof"`
 }
@@ -879,7 +890,9 @@ type ServeResult struct {
 	// The result; empty with an error.
 	Payload []byte `protobuf:"bytes,2,opt,name=payload,proto3" json:"payload,omitempty"`
 	// Why it failed; unset when it didn't.
-	Error         *Error `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	Error *Error `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	// With an error: the function wasn't called, since the tool is withdrawn. Another stream may get the call.
+	Declined      bool `protobuf:"varint,4,opt,name=declined,proto3" json:"declined,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -935,6 +948,13 @@ func (x *ServeResult) GetError() *Error {
 	return nil
 }
 
+func (x *ServeResult) GetDeclined() bool {
+	if x != nil {
+		return x.Declined
+	}
+	return false
+}
+
 // ServeResponse comes from the host.
 type ServeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -949,7 +969,9 @@ type ServeResponse struct {
 	//	*ServeResponse_Withdrawn
 	Kind isServeResponse_Kind `protobuf_oneof:"kind"`
 	// Set with the answers to offers: the host reads ServeRequest.withdraw.
-	Withdraws     bool `protobuf:"varint,6,opt,name=withdraws,proto3" json:"withdraws,omitempty"`
+	Withdraws bool `protobuf:"varint,6,opt,name=withdraws,proto3" json:"withdraws,omitempty"`
+	// Set with offered: the name of this stream, for Invocation.replica.
+	Replica       string `protobuf:"bytes,7,opt,name=replica,proto3" json:"replica,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1041,6 +1063,13 @@ func (x *ServeResponse) GetWithdraws() bool {
 		return x.Withdraws
 	}
 	return false
+}
+
+func (x *ServeResponse) GetReplica() string {
+	if x != nil {
+		return x.Replica
+	}
+	return ""
 }
 
 type isServeResponse_Kind interface {
@@ -3833,6 +3862,107 @@ func (*CopySessionResponse) Descriptor() ([]byte, []int) {
 	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{44}
 }
 
+// MoveSessionToPoolRequest says which session is to go to which pool.
+type MoveSessionToPoolRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The session's id.
+	Session string `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
+	// The pool's name.
+	Pool          string `protobuf:"bytes,2,opt,name=pool,proto3" json:"pool,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MoveSessionToPoolRequest) Reset() {
+	*x = MoveSessionToPoolRequest{}
+	mi := &file_snakepit_v1_host_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MoveSessionToPoolRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MoveSessionToPoolRequest) ProtoMessage() {}
+
+func (x *MoveSessionToPoolRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_host_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MoveSessionToPoolRequest.ProtoReflect.Descriptor instead.
+func (*MoveSessionToPoolRequest) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *MoveSessionToPoolRequest) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+func (x *MoveSessionToPoolRequest) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+// MoveSessionToPoolResponse says that the session belongs to the pool.
+type MoveSessionToPoolResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The pool that had the session; the same pool if there was nothing to move.
+	From          string `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MoveSessionToPoolResponse) Reset() {
+	*x = MoveSessionToPoolResponse{}
+	mi := &file_snakepit_v1_host_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MoveSessionToPoolResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MoveSessionToPoolResponse) ProtoMessage() {}
+
+func (x *MoveSessionToPoolResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_snakepit_v1_host_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MoveSessionToPoolResponse.ProtoReflect.Descriptor instead.
+func (*MoveSessionToPoolResponse) Descriptor() ([]byte, []int) {
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *MoveSessionToPoolResponse) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
 // UpgradeRequest asks a host to let a new process take over.
 type UpgradeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3842,7 +3972,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[45]
+	mi := &file_snakepit_v1_host_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3854,7 +3984,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[45]
+	mi := &file_snakepit_v1_host_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3867,7 +3997,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{45}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{47}
 }
 
 // UpgradeResponse says who takes over.
@@ -3881,7 +4011,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[46]
+	mi := &file_snakepit_v1_host_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3893,7 +4023,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[46]
+	mi := &file_snakepit_v1_host_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3906,7 +4036,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{46}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *UpgradeResponse) GetPid() int32 {
@@ -3927,7 +4057,7 @@ type ReloadRequest struct {
 
 func (x *ReloadRequest) Reset() {
 	*x = ReloadRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[47]
+	mi := &file_snakepit_v1_host_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3939,7 +4069,7 @@ func (x *ReloadRequest) String() string {
 func (*ReloadRequest) ProtoMessage() {}
 
 func (x *ReloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[47]
+	mi := &file_snakepit_v1_host_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3952,7 +4082,7 @@ func (x *ReloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadRequest.ProtoReflect.Descriptor instead.
 func (*ReloadRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{47}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ReloadRequest) GetPool() string {
@@ -3981,7 +4111,7 @@ type ReloadResponse struct {
 
 func (x *ReloadResponse) Reset() {
 	*x = ReloadResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[48]
+	mi := &file_snakepit_v1_host_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3993,7 +4123,7 @@ func (x *ReloadResponse) String() string {
 func (*ReloadResponse) ProtoMessage() {}
 
 func (x *ReloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[48]
+	mi := &file_snakepit_v1_host_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4006,7 +4136,7 @@ func (x *ReloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadResponse.ProtoReflect.Descriptor instead.
 func (*ReloadResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{48}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ReloadResponse) GetPool() string {
@@ -4055,7 +4185,7 @@ type DrainWorkerRequest struct {
 
 func (x *DrainWorkerRequest) Reset() {
 	*x = DrainWorkerRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[49]
+	mi := &file_snakepit_v1_host_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4067,7 +4197,7 @@ func (x *DrainWorkerRequest) String() string {
 func (*DrainWorkerRequest) ProtoMessage() {}
 
 func (x *DrainWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[49]
+	mi := &file_snakepit_v1_host_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4080,7 +4210,7 @@ func (x *DrainWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainWorkerRequest.ProtoReflect.Descriptor instead.
 func (*DrainWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{49}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *DrainWorkerRequest) GetWorker() string {
@@ -4099,7 +4229,7 @@ type DrainWorkerResponse struct {
 
 func (x *DrainWorkerResponse) Reset() {
 	*x = DrainWorkerResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[50]
+	mi := &file_snakepit_v1_host_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4111,7 +4241,7 @@ func (x *DrainWorkerResponse) String() string {
 func (*DrainWorkerResponse) ProtoMessage() {}
 
 func (x *DrainWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[50]
+	mi := &file_snakepit_v1_host_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4124,7 +4254,7 @@ func (x *DrainWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainWorkerResponse.ProtoReflect.Descriptor instead.
 func (*DrainWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{50}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{52}
 }
 
 // KillWorkerRequest says which worker is to go.
@@ -4138,7 +4268,7 @@ type KillWorkerRequest struct {
 
 func (x *KillWorkerRequest) Reset() {
 	*x = KillWorkerRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[51]
+	mi := &file_snakepit_v1_host_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4150,7 +4280,7 @@ func (x *KillWorkerRequest) String() string {
 func (*KillWorkerRequest) ProtoMessage() {}
 
 func (x *KillWorkerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[51]
+	mi := &file_snakepit_v1_host_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4163,7 +4293,7 @@ func (x *KillWorkerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillWorkerRequest.ProtoReflect.Descriptor instead.
 func (*KillWorkerRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{51}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *KillWorkerRequest) GetWorker() string {
@@ -4182,7 +4312,7 @@ type KillWorkerResponse struct {
 
 func (x *KillWorkerResponse) Reset() {
 	*x = KillWorkerResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[52]
+	mi := &file_snakepit_v1_host_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4194,7 +4324,7 @@ func (x *KillWorkerResponse) String() string {
 func (*KillWorkerResponse) ProtoMessage() {}
 
 func (x *KillWorkerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[52]
+	mi := &file_snakepit_v1_host_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4207,7 +4337,7 @@ func (x *KillWorkerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillWorkerResponse.ProtoReflect.Descriptor instead.
 func (*KillWorkerResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{52}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{54}
 }
 
 // ReloadConfigRequest asks a host to read its configuration again.
@@ -4219,7 +4349,7 @@ type ReloadConfigRequest struct {
 
 func (x *ReloadConfigRequest) Reset() {
 	*x = ReloadConfigRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[53]
+	mi := &file_snakepit_v1_host_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4231,7 +4361,7 @@ func (x *ReloadConfigRequest) String() string {
 func (*ReloadConfigRequest) ProtoMessage() {}
 
 func (x *ReloadConfigRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[53]
+	mi := &file_snakepit_v1_host_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4244,7 +4374,7 @@ func (x *ReloadConfigRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadConfigRequest.ProtoReflect.Descriptor instead.
 func (*ReloadConfigRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{53}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{55}
 }
 
 // ReloadConfigResponse says what came of it.
@@ -4262,7 +4392,7 @@ type ReloadConfigResponse struct {
 
 func (x *ReloadConfigResponse) Reset() {
 	*x = ReloadConfigResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[54]
+	mi := &file_snakepit_v1_host_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4274,7 +4404,7 @@ func (x *ReloadConfigResponse) String() string {
 func (*ReloadConfigResponse) ProtoMessage() {}
 
 func (x *ReloadConfigResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[54]
+	mi := &file_snakepit_v1_host_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4287,7 +4417,7 @@ func (x *ReloadConfigResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReloadConfigResponse.ProtoReflect.Descriptor instead.
 func (*ReloadConfigResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{54}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ReloadConfigResponse) GetChanges() []*ConfigChange {
@@ -4331,7 +4461,7 @@ type ConfigChange struct {
 
 func (x *ConfigChange) Reset() {
 	*x = ConfigChange{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[55]
+	mi := &file_snakepit_v1_host_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4343,7 +4473,7 @@ func (x *ConfigChange) String() string {
 func (*ConfigChange) ProtoMessage() {}
 
 func (x *ConfigChange) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[55]
+	mi := &file_snakepit_v1_host_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4356,7 +4486,7 @@ func (x *ConfigChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigChange.ProtoReflect.Descriptor instead.
 func (*ConfigChange) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{55}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ConfigChange) GetPool() string {
@@ -4407,7 +4537,7 @@ type SetPoolOverridesRequest struct {
 
 func (x *SetPoolOverridesRequest) Reset() {
 	*x = SetPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[56]
+	mi := &file_snakepit_v1_host_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4419,7 +4549,7 @@ func (x *SetPoolOverridesRequest) String() string {
 func (*SetPoolOverridesRequest) ProtoMessage() {}
 
 func (x *SetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[56]
+	mi := &file_snakepit_v1_host_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4432,7 +4562,7 @@ func (x *SetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*SetPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{56}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SetPoolOverridesRequest) GetPool() string {
@@ -4462,7 +4592,7 @@ type SetPoolOverridesResponse struct {
 
 func (x *SetPoolOverridesResponse) Reset() {
 	*x = SetPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[57]
+	mi := &file_snakepit_v1_host_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4474,7 +4604,7 @@ func (x *SetPoolOverridesResponse) String() string {
 func (*SetPoolOverridesResponse) ProtoMessage() {}
 
 func (x *SetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[57]
+	mi := &file_snakepit_v1_host_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4487,7 +4617,7 @@ func (x *SetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*SetPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{57}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SetPoolOverridesResponse) GetKnobs() map[string]string {
@@ -4517,7 +4647,7 @@ type UnsetPoolOverridesRequest struct {
 
 func (x *UnsetPoolOverridesRequest) Reset() {
 	*x = UnsetPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[58]
+	mi := &file_snakepit_v1_host_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4529,7 +4659,7 @@ func (x *UnsetPoolOverridesRequest) String() string {
 func (*UnsetPoolOverridesRequest) ProtoMessage() {}
 
 func (x *UnsetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[58]
+	mi := &file_snakepit_v1_host_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4542,7 +4672,7 @@ func (x *UnsetPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsetPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*UnsetPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{58}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *UnsetPoolOverridesRequest) GetPool() string {
@@ -4570,7 +4700,7 @@ type UnsetPoolOverridesResponse struct {
 
 func (x *UnsetPoolOverridesResponse) Reset() {
 	*x = UnsetPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[59]
+	mi := &file_snakepit_v1_host_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4582,7 +4712,7 @@ func (x *UnsetPoolOverridesResponse) String() string {
 func (*UnsetPoolOverridesResponse) ProtoMessage() {}
 
 func (x *UnsetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[59]
+	mi := &file_snakepit_v1_host_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4595,7 +4725,7 @@ func (x *UnsetPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsetPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*UnsetPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{59}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *UnsetPoolOverridesResponse) GetKnobs() []string {
@@ -4614,7 +4744,7 @@ type ListPoolOverridesRequest struct {
 
 func (x *ListPoolOverridesRequest) Reset() {
 	*x = ListPoolOverridesRequest{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[60]
+	mi := &file_snakepit_v1_host_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4626,7 +4756,7 @@ func (x *ListPoolOverridesRequest) String() string {
 func (*ListPoolOverridesRequest) ProtoMessage() {}
 
 func (x *ListPoolOverridesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[60]
+	mi := &file_snakepit_v1_host_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4639,7 +4769,7 @@ func (x *ListPoolOverridesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolOverridesRequest.ProtoReflect.Descriptor instead.
 func (*ListPoolOverridesRequest) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{60}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{62}
 }
 
 // ListPoolOverridesResponse lists it.
@@ -4653,7 +4783,7 @@ type ListPoolOverridesResponse struct {
 
 func (x *ListPoolOverridesResponse) Reset() {
 	*x = ListPoolOverridesResponse{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[61]
+	mi := &file_snakepit_v1_host_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4665,7 +4795,7 @@ func (x *ListPoolOverridesResponse) String() string {
 func (*ListPoolOverridesResponse) ProtoMessage() {}
 
 func (x *ListPoolOverridesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[61]
+	mi := &file_snakepit_v1_host_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4678,7 +4808,7 @@ func (x *ListPoolOverridesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPoolOverridesResponse.ProtoReflect.Descriptor instead.
 func (*ListPoolOverridesResponse) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{61}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ListPoolOverridesResponse) GetOverrides() []*PoolOverride {
@@ -4711,7 +4841,7 @@ type PoolOverride struct {
 
 func (x *PoolOverride) Reset() {
 	*x = PoolOverride{}
-	mi := &file_snakepit_v1_host_proto_msgTypes[62]
+	mi := &file_snakepit_v1_host_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4723,7 +4853,7 @@ func (x *PoolOverride) String() string {
 func (*PoolOverride) ProtoMessage() {}
 
 func (x *PoolOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_snakepit_v1_host_proto_msgTypes[62]
+	mi := &file_snakepit_v1_host_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4736,7 +4866,7 @@ func (x *PoolOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PoolOverride.ProtoReflect.Descriptor instead.
 func (*PoolOverride) Descriptor() ([]byte, []int) {
-	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{62}
+	return file_snakepit_v1_host_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *PoolOverride) GetPool() string {
@@ -4792,7 +4922,7 @@ var File_snakepit_v1_host_proto protoreflect.FileDescriptor
 
 const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\n" +
-	"\x16snakepit/v1/host.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/deploy.proto\x1a\x17snakepit/v1/error.proto\x1a\x16snakepit/v1/lane.proto\x1a\x18snakepit/v1/policy.proto\x1a\x18snakepit/v1/worker.proto\"\xa0\x06\n" +
+	"\x16snakepit/v1/host.proto\x12\vsnakepit.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18snakepit/v1/deploy.proto\x1a\x17snakepit/v1/error.proto\x1a\x16snakepit/v1/lane.proto\x1a\x18snakepit/v1/policy.proto\x1a\x18snakepit/v1/worker.proto\"\xba\x06\n" +
 	"\n" +
 	"Invocation\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x12\n" +
@@ -4826,7 +4956,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\fresumed_tool\x18\x15 \x01(\tR\vresumedTool\x12\x1a\n" +
 	"\bdeclared\x18\x16 \x01(\bR\bdeclared\x12#\n" +
 	"\rresumed_named\x18\x17 \x01(\bR\fresumedNamed\x12%\n" +
-	"\x0erequires_input\x18\x18 \x01(\bR\rrequiresInput\x1a;\n" +
+	"\x0erequires_input\x18\x18 \x01(\bR\rrequiresInput\x12\x18\n" +
+	"\areplica\x18\x19 \x01(\tR\areplica\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"d\n" +
@@ -4866,18 +4997,20 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\aexposed\x18\x02 \x01(\bR\aexposed\x12\x16\n" +
 	"\x06tables\x18\x03 \x01(\bR\x06tables\x12\x1a\n" +
 	"\boverride\x18\x04 \x01(\bR\boverride\x12\x1c\n" +
-	"\treturning\x18\x05 \x01(\bR\treturning\"a\n" +
+	"\treturning\x18\x05 \x01(\bR\treturning\"}\n" +
 	"\vServeResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12(\n" +
-	"\x05error\x18\x03 \x01(\v2\x12.snakepit.v1.ErrorR\x05error\"\xf0\x01\n" +
+	"\x05error\x18\x03 \x01(\v2\x12.snakepit.v1.ErrorR\x05error\x12\x1a\n" +
+	"\bdeclined\x18\x04 \x01(\bR\bdeclined\"\x8a\x02\n" +
 	"\rServeResponse\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x16.snakepit.v1.ServeCallH\x00R\x04call\x12\x18\n" +
 	"\x06cancel\x18\x02 \x01(\x04H\x00R\x06cancel\x12\x1a\n" +
 	"\aoffered\x18\x03 \x01(\tH\x00R\aoffered\x125\n" +
 	"\arefused\x18\x04 \x01(\v2\x19.snakepit.v1.OfferRefusedH\x00R\arefused\x12\x1e\n" +
 	"\twithdrawn\x18\x05 \x01(\tH\x00R\twithdrawn\x12\x1c\n" +
-	"\twithdraws\x18\x06 \x01(\bR\twithdrawsB\x06\n" +
+	"\twithdraws\x18\x06 \x01(\bR\twithdraws\x12\x18\n" +
+	"\areplica\x18\a \x01(\tR\areplicaB\x06\n" +
 	"\x04kind\"L\n" +
 	"\fOfferRefused\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12(\n" +
@@ -5116,7 +5249,12 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x16\n" +
 	"\x06parent\x18\x03 \x01(\tR\x06parent\"\x15\n" +
-	"\x13CopySessionResponse\"\x10\n" +
+	"\x13CopySessionResponse\"H\n" +
+	"\x18MoveSessionToPoolRequest\x12\x18\n" +
+	"\asession\x18\x01 \x01(\tR\asession\x12\x12\n" +
+	"\x04pool\x18\x02 \x01(\tR\x04pool\"/\n" +
+	"\x19MoveSessionToPoolResponse\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\tR\x04from\"\x10\n" +
 	"\x0eUpgradeRequest\"#\n" +
 	"\x0fUpgradeResponse\x12\x10\n" +
 	"\x03pid\x18\x01 \x01(\x05R\x03pid\"#\n" +
@@ -5174,7 +5312,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x03own\x18\x04 \x01(\tR\x03own\x12\x19\n" +
 	"\bown_from\x18\x05 \x01(\tR\aownFrom\x12\x14\n" +
 	"\x05holds\x18\x06 \x01(\bR\x05holds\x12\x12\n" +
-	"\x04note\x18\a \x01(\tR\x04note2\x99\x13\n" +
+	"\x04note\x18\a \x01(\tR\x04note2\xb0\x14\n" +
 	"\x04Host\x12W\n" +
 	"\x04Call\x12\x1c.snakepit.v1.HostCallRequest\x1a\x1d.snakepit.v1.HostCallResponse\"\x12\xaa\xa6\xaa\xbd\f\f\b\x03\x10\x01\x18\x03 \x02(\x010\x01\x12a\n" +
 	"\x06Stream\x12\x1e.snakepit.v1.HostStreamRequest\x1a\x1f.snakepit.v1.HostStreamResponse\"\x12\xaa\xa6\xaa\xbd\f\f\b\x03\x10\x01\x18\x03 \x02(\x010\x01(\x010\x01\x12X\n" +
@@ -5192,7 +5330,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\rEraseSessions\x12!.snakepit.v1.EraseSessionsRequest\x1a\".snakepit.v1.EraseSessionsResponse\"#\xaa\xa6\xaa\xbd\f\x1d\b\x03\x10\x03\x18\x01 \x02(\x01B\x11POST /v1/erasures\x12o\n" +
 	"\x10CloseIdleSession\x12$.snakepit.v1.CloseIdleSessionRequest\x1a%.snakepit.v1.CloseIdleSessionResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x04\x10\x02\x18\x01 \x02\x12r\n" +
 	"\x11AcceptSessionLoss\x12%.snakepit.v1.AcceptSessionLossRequest\x1a&.snakepit.v1.AcceptSessionLossResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x04\x10\x02\x18\x01 \x02\x12\x84\x01\n" +
-	"\vCopySession\x12\x1f.snakepit.v1.CopySessionRequest\x1a .snakepit.v1.CopySessionResponse\"2\xaa\xa6\xaa\xbd\f,\b\x03\x10\x03\x18\x03 \x02(\x01B POST /v1/sessions/{session}/copy\x12T\n" +
+	"\vCopySession\x12\x1f.snakepit.v1.CopySessionRequest\x1a .snakepit.v1.CopySessionResponse\"2\xaa\xa6\xaa\xbd\f,\b\x03\x10\x03\x18\x03 \x02(\x01B POST /v1/sessions/{session}/copy\x12\x94\x01\n" +
+	"\x11MoveSessionToPool\x12%.snakepit.v1.MoveSessionToPoolRequest\x1a&.snakepit.v1.MoveSessionToPoolResponse\"0\xaa\xa6\xaa\xbd\f*\b\x04\x10\x02\x18\x01 \x02B POST /v1/sessions/{session}/pool\x12T\n" +
 	"\aUpgrade\x12\x1b.snakepit.v1.UpgradeRequest\x1a\x1c.snakepit.v1.UpgradeResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12c\n" +
 	"\fReloadConfig\x12 .snakepit.v1.ReloadConfigRequest\x1a!.snakepit.v1.ReloadConfigResponse\"\x0e\xaa\xa6\xaa\xbd\f\b\b\x05\x10\x02\x18\x02 \x01\x12\x87\x01\n" +
 	"\x10SetPoolOverrides\x12$.snakepit.v1.SetPoolOverridesRequest\x1a%.snakepit.v1.SetPoolOverridesResponse\"&\xaa\xa6\xaa\xbd\f \b\x04\x10\x02\x18\x02 \x01B\x16PATCH /v1/pools/{pool}\x12u\n" +
@@ -5215,7 +5354,7 @@ func file_snakepit_v1_host_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_host_proto_rawDescData
 }
 
-var file_snakepit_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
+var file_snakepit_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
 var file_snakepit_v1_host_proto_goTypes = []any{
 	(*Invocation)(nil),                 // 0: snakepit.v1.Invocation
 	(*HostCallRequest)(nil),            // 1: snakepit.v1.HostCallRequest
@@ -5262,87 +5401,89 @@ var file_snakepit_v1_host_proto_goTypes = []any{
 	(*AcceptSessionLossResponse)(nil),  // 42: snakepit.v1.AcceptSessionLossResponse
 	(*CopySessionRequest)(nil),         // 43: snakepit.v1.CopySessionRequest
 	(*CopySessionResponse)(nil),        // 44: snakepit.v1.CopySessionResponse
-	(*UpgradeRequest)(nil),             // 45: snakepit.v1.UpgradeRequest
-	(*UpgradeResponse)(nil),            // 46: snakepit.v1.UpgradeResponse
-	(*ReloadRequest)(nil),              // 47: snakepit.v1.ReloadRequest
-	(*ReloadResponse)(nil),             // 48: snakepit.v1.ReloadResponse
-	(*DrainWorkerRequest)(nil),         // 49: snakepit.v1.DrainWorkerRequest
-	(*DrainWorkerResponse)(nil),        // 50: snakepit.v1.DrainWorkerResponse
-	(*KillWorkerRequest)(nil),          // 51: snakepit.v1.KillWorkerRequest
-	(*KillWorkerResponse)(nil),         // 52: snakepit.v1.KillWorkerResponse
-	(*ReloadConfigRequest)(nil),        // 53: snakepit.v1.ReloadConfigRequest
-	(*ReloadConfigResponse)(nil),       // 54: snakepit.v1.ReloadConfigResponse
-	(*ConfigChange)(nil),               // 55: snakepit.v1.ConfigChange
-	(*SetPoolOverridesRequest)(nil),    // 56: snakepit.v1.SetPoolOverridesRequest
-	(*SetPoolOverridesResponse)(nil),   // 57: snakepit.v1.SetPoolOverridesResponse
-	(*UnsetPoolOverridesRequest)(nil),  // 58: snakepit.v1.UnsetPoolOverridesRequest
-	(*UnsetPoolOverridesResponse)(nil), // 59: snakepit.v1.UnsetPoolOverridesResponse
-	(*ListPoolOverridesRequest)(nil),   // 60: snakepit.v1.ListPoolOverridesRequest
-	(*ListPoolOverridesResponse)(nil),  // 61: snakepit.v1.ListPoolOverridesResponse
-	(*PoolOverride)(nil),               // 62: snakepit.v1.PoolOverride
-	nil,                                // 63: snakepit.v1.Invocation.MetadataEntry
-	nil,                                // 64: snakepit.v1.ServeCall.MetadataEntry
-	nil,                                // 65: snakepit.v1.StatusResponse.RefusedEntry
-	nil,                                // 66: snakepit.v1.PoolStatus.ErrorsEntry
-	nil,                                // 67: snakepit.v1.PoolStatus.RecycledEntry
-	nil,                                // 68: snakepit.v1.PoolStatus.OverridesEntry
-	nil,                                // 69: snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	nil,                                // 70: snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	(*Progress)(nil),                   // 71: snakepit.v1.Progress
-	(*Tool)(nil),                       // 72: snakepit.v1.Tool
-	(*Error)(nil),                      // 73: snakepit.v1.Error
-	(*timestamppb.Timestamp)(nil),      // 74: google.protobuf.Timestamp
-	(*DeployState)(nil),                // 75: snakepit.v1.DeployState
+	(*MoveSessionToPoolRequest)(nil),   // 45: snakepit.v1.MoveSessionToPoolRequest
+	(*MoveSessionToPoolResponse)(nil),  // 46: snakepit.v1.MoveSessionToPoolResponse
+	(*UpgradeRequest)(nil),             // 47: snakepit.v1.UpgradeRequest
+	(*UpgradeResponse)(nil),            // 48: snakepit.v1.UpgradeResponse
+	(*ReloadRequest)(nil),              // 49: snakepit.v1.ReloadRequest
+	(*ReloadResponse)(nil),             // 50: snakepit.v1.ReloadResponse
+	(*DrainWorkerRequest)(nil),         // 51: snakepit.v1.DrainWorkerRequest
+	(*DrainWorkerResponse)(nil),        // 52: snakepit.v1.DrainWorkerResponse
+	(*KillWorkerRequest)(nil),          // 53: snakepit.v1.KillWorkerRequest
+	(*KillWorkerResponse)(nil),         // 54: snakepit.v1.KillWorkerResponse
+	(*ReloadConfigRequest)(nil),        // 55: snakepit.v1.ReloadConfigRequest
+	(*ReloadConfigResponse)(nil),       // 56: snakepit.v1.ReloadConfigResponse
+	(*ConfigChange)(nil),               // 57: snakepit.v1.ConfigChange
+	(*SetPoolOverridesRequest)(nil),    // 58: snakepit.v1.SetPoolOverridesRequest
+	(*SetPoolOverridesResponse)(nil),   // 59: snakepit.v1.SetPoolOverridesResponse
+	(*UnsetPoolOverridesRequest)(nil),  // 60: snakepit.v1.UnsetPoolOverridesRequest
+	(*UnsetPoolOverridesResponse)(nil), // 61: snakepit.v1.UnsetPoolOverridesResponse
+	(*ListPoolOverridesRequest)(nil),   // 62: snakepit.v1.ListPoolOverridesRequest
+	(*ListPoolOverridesResponse)(nil),  // 63: snakepit.v1.ListPoolOverridesResponse
+	(*PoolOverride)(nil),               // 64: snakepit.v1.PoolOverride
+	nil,                                // 65: snakepit.v1.Invocation.MetadataEntry
+	nil,                                // 66: snakepit.v1.ServeCall.MetadataEntry
+	nil,                                // 67: snakepit.v1.StatusResponse.RefusedEntry
+	nil,                                // 68: snakepit.v1.PoolStatus.ErrorsEntry
+	nil,                                // 69: snakepit.v1.PoolStatus.RecycledEntry
+	nil,                                // 70: snakepit.v1.PoolStatus.OverridesEntry
+	nil,                                // 71: snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	nil,                                // 72: snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	(*Progress)(nil),                   // 73: snakepit.v1.Progress
+	(*Tool)(nil),                       // 74: snakepit.v1.Tool
+	(*Error)(nil),                      // 75: snakepit.v1.Error
+	(*timestamppb.Timestamp)(nil),      // 76: google.protobuf.Timestamp
+	(*DeployState)(nil),                // 77: snakepit.v1.DeployState
 }
 var file_snakepit_v1_host_proto_depIdxs = []int32{
-	63, // 0: snakepit.v1.Invocation.metadata:type_name -> snakepit.v1.Invocation.MetadataEntry
+	65, // 0: snakepit.v1.Invocation.metadata:type_name -> snakepit.v1.Invocation.MetadataEntry
 	0,  // 1: snakepit.v1.HostCallRequest.invocation:type_name -> snakepit.v1.Invocation
 	4,  // 2: snakepit.v1.HostStreamRequest.open:type_name -> snakepit.v1.HostStreamOpen
 	0,  // 3: snakepit.v1.HostStreamOpen.invocation:type_name -> snakepit.v1.Invocation
-	71, // 4: snakepit.v1.HostStreamResponse.progress:type_name -> snakepit.v1.Progress
+	73, // 4: snakepit.v1.HostStreamResponse.progress:type_name -> snakepit.v1.Progress
 	7,  // 5: snakepit.v1.ServeRequest.offer:type_name -> snakepit.v1.HostTool
 	8,  // 6: snakepit.v1.ServeRequest.result:type_name -> snakepit.v1.ServeResult
-	72, // 7: snakepit.v1.HostTool.tool:type_name -> snakepit.v1.Tool
-	73, // 8: snakepit.v1.ServeResult.error:type_name -> snakepit.v1.Error
+	74, // 7: snakepit.v1.HostTool.tool:type_name -> snakepit.v1.Tool
+	75, // 8: snakepit.v1.ServeResult.error:type_name -> snakepit.v1.Error
 	11, // 9: snakepit.v1.ServeResponse.call:type_name -> snakepit.v1.ServeCall
 	10, // 10: snakepit.v1.ServeResponse.refused:type_name -> snakepit.v1.OfferRefused
-	73, // 11: snakepit.v1.OfferRefused.error:type_name -> snakepit.v1.Error
-	64, // 12: snakepit.v1.ServeCall.metadata:type_name -> snakepit.v1.ServeCall.MetadataEntry
-	74, // 13: snakepit.v1.StatusResponse.started_at:type_name -> google.protobuf.Timestamp
+	75, // 11: snakepit.v1.OfferRefused.error:type_name -> snakepit.v1.Error
+	66, // 12: snakepit.v1.ServeCall.metadata:type_name -> snakepit.v1.ServeCall.MetadataEntry
+	76, // 13: snakepit.v1.StatusResponse.started_at:type_name -> google.protobuf.Timestamp
 	16, // 14: snakepit.v1.StatusResponse.pools:type_name -> snakepit.v1.PoolStatus
-	65, // 15: snakepit.v1.StatusResponse.refused:type_name -> snakepit.v1.StatusResponse.RefusedEntry
-	75, // 16: snakepit.v1.StatusResponse.deployed:type_name -> snakepit.v1.DeployState
-	66, // 17: snakepit.v1.PoolStatus.errors:type_name -> snakepit.v1.PoolStatus.ErrorsEntry
+	67, // 15: snakepit.v1.StatusResponse.refused:type_name -> snakepit.v1.StatusResponse.RefusedEntry
+	77, // 16: snakepit.v1.StatusResponse.deployed:type_name -> snakepit.v1.DeployState
+	68, // 17: snakepit.v1.PoolStatus.errors:type_name -> snakepit.v1.PoolStatus.ErrorsEntry
 	17, // 18: snakepit.v1.PoolStatus.queue_time:type_name -> snakepit.v1.Histogram
 	17, // 19: snakepit.v1.PoolStatus.run_time:type_name -> snakepit.v1.Histogram
 	19, // 20: snakepit.v1.PoolStatus.breaker:type_name -> snakepit.v1.Breaker
-	67, // 21: snakepit.v1.PoolStatus.recycled:type_name -> snakepit.v1.PoolStatus.RecycledEntry
+	69, // 21: snakepit.v1.PoolStatus.recycled:type_name -> snakepit.v1.PoolStatus.RecycledEntry
 	20, // 22: snakepit.v1.PoolStatus.events:type_name -> snakepit.v1.Event
-	68, // 23: snakepit.v1.PoolStatus.overrides:type_name -> snakepit.v1.PoolStatus.OverridesEntry
+	70, // 23: snakepit.v1.PoolStatus.overrides:type_name -> snakepit.v1.PoolStatus.OverridesEntry
 	18, // 24: snakepit.v1.Histogram.buckets:type_name -> snakepit.v1.HistogramBucket
-	74, // 25: snakepit.v1.Breaker.retry_at:type_name -> google.protobuf.Timestamp
-	74, // 26: snakepit.v1.Event.at:type_name -> google.protobuf.Timestamp
+	76, // 25: snakepit.v1.Breaker.retry_at:type_name -> google.protobuf.Timestamp
+	76, // 26: snakepit.v1.Event.at:type_name -> google.protobuf.Timestamp
 	0,  // 27: snakepit.v1.ListToolsRequest.for_call:type_name -> snakepit.v1.Invocation
 	23, // 28: snakepit.v1.ListToolsResponse.tools:type_name -> snakepit.v1.OfferedTool
-	72, // 29: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
+	74, // 29: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
 	26, // 30: snakepit.v1.ListWorkersResponse.workers:type_name -> snakepit.v1.WorkerStatus
-	74, // 31: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
+	76, // 31: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
 	29, // 32: snakepit.v1.ListSessionsResponse.sessions:type_name -> snakepit.v1.SessionStatus
-	74, // 33: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
-	74, // 34: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
+	76, // 33: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
+	76, // 34: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
 	30, // 35: snakepit.v1.SessionStatus.memory:type_name -> snakepit.v1.SessionMemoryStatus
-	74, // 36: snakepit.v1.SessionStatus.used_at:type_name -> google.protobuf.Timestamp
-	74, // 37: snakepit.v1.SessionMemoryStatus.checkpoint_at:type_name -> google.protobuf.Timestamp
+	76, // 36: snakepit.v1.SessionStatus.used_at:type_name -> google.protobuf.Timestamp
+	76, // 37: snakepit.v1.SessionMemoryStatus.checkpoint_at:type_name -> google.protobuf.Timestamp
 	29, // 38: snakepit.v1.GetSessionResponse.status:type_name -> snakepit.v1.SessionStatus
 	33, // 39: snakepit.v1.GetSessionResponse.use:type_name -> snakepit.v1.SessionUse
 	34, // 40: snakepit.v1.GetSessionResponse.state:type_name -> snakepit.v1.SessionValue
-	74, // 41: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
-	74, // 42: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
-	55, // 43: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
-	73, // 44: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
-	69, // 45: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	70, // 46: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	62, // 47: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
+	76, // 41: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
+	76, // 42: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
+	57, // 43: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
+	75, // 44: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
+	71, // 45: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	72, // 46: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	64, // 47: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
 	1,  // 48: snakepit.v1.Host.Call:input_type -> snakepit.v1.HostCallRequest
 	3,  // 49: snakepit.v1.Host.Stream:input_type -> snakepit.v1.HostStreamRequest
 	6,  // 50: snakepit.v1.Host.Serve:input_type -> snakepit.v1.ServeRequest
@@ -5357,38 +5498,40 @@ var file_snakepit_v1_host_proto_depIdxs = []int32{
 	39, // 59: snakepit.v1.Host.CloseIdleSession:input_type -> snakepit.v1.CloseIdleSessionRequest
 	41, // 60: snakepit.v1.Host.AcceptSessionLoss:input_type -> snakepit.v1.AcceptSessionLossRequest
 	43, // 61: snakepit.v1.Host.CopySession:input_type -> snakepit.v1.CopySessionRequest
-	45, // 62: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
-	53, // 63: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
-	56, // 64: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
-	58, // 65: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
-	60, // 66: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
-	47, // 67: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
-	49, // 68: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
-	51, // 69: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
-	2,  // 70: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
-	5,  // 71: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
-	9,  // 72: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
-	13, // 73: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
-	15, // 74: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
-	22, // 75: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
-	25, // 76: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
-	28, // 77: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
-	32, // 78: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
-	36, // 79: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
-	38, // 80: snakepit.v1.Host.EraseSessions:output_type -> snakepit.v1.EraseSessionsResponse
-	40, // 81: snakepit.v1.Host.CloseIdleSession:output_type -> snakepit.v1.CloseIdleSessionResponse
-	42, // 82: snakepit.v1.Host.AcceptSessionLoss:output_type -> snakepit.v1.AcceptSessionLossResponse
-	44, // 83: snakepit.v1.Host.CopySession:output_type -> snakepit.v1.CopySessionResponse
-	46, // 84: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
-	54, // 85: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
-	57, // 86: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
-	59, // 87: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
-	61, // 88: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
-	48, // 89: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
-	50, // 90: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
-	52, // 91: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
-	70, // [70:92] is the sub-list for method output_type
-	48, // [48:70] is the sub-list for method input_type
+	45, // 62: snakepit.v1.Host.MoveSessionToPool:input_type -> snakepit.v1.MoveSessionToPoolRequest
+	47, // 63: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
+	55, // 64: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
+	58, // 65: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
+	60, // 66: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
+	62, // 67: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
+	49, // 68: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
+	51, // 69: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
+	53, // 70: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
+	2,  // 71: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
+	5,  // 72: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
+	9,  // 73: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
+	13, // 74: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
+	15, // 75: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
+	22, // 76: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
+	25, // 77: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
+	28, // 78: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
+	32, // 79: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
+	36, // 80: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
+	38, // 81: snakepit.v1.Host.EraseSessions:output_type -> snakepit.v1.EraseSessionsResponse
+	40, // 82: snakepit.v1.Host.CloseIdleSession:output_type -> snakepit.v1.CloseIdleSessionResponse
+	42, // 83: snakepit.v1.Host.AcceptSessionLoss:output_type -> snakepit.v1.AcceptSessionLossResponse
+	44, // 84: snakepit.v1.Host.CopySession:output_type -> snakepit.v1.CopySessionResponse
+	46, // 85: snakepit.v1.Host.MoveSessionToPool:output_type -> snakepit.v1.MoveSessionToPoolResponse
+	48, // 86: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
+	56, // 87: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
+	59, // 88: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
+	61, // 89: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
+	63, // 90: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
+	50, // 91: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
+	52, // 92: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
+	54, // 93: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
+	71, // [71:94] is the sub-list for method output_type
+	48, // [48:71] is the sub-list for method input_type
 	48, // [48:48] is the sub-list for extension type_name
 	48, // [48:48] is the sub-list for extension extendee
 	0,  // [0:48] is the sub-list for field type_name
@@ -5433,7 +5576,7 @@ func file_snakepit_v1_host_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_host_proto_rawDesc), len(file_snakepit_v1_host_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   71,
+			NumMessages:   73,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
