@@ -221,7 +221,7 @@ func callersOf(t *testing.T, b bank) map[string]*client.Client {
 func wantRights(t *testing.T, callers map[string]*client.Client, rights map[string]right) {
 	t.Helper()
 	for what, r := range rights {
-		for _, name := range strings.Fields("socket operator client read call operate admin") {
+		for name := range strings.FieldsSeq("socket operator client read call operate admin") {
 			if got, want := r.try(t.Context(), callers[name], name), slices.Contains(strings.Fields(r.who), name); got != want {
 				t.Errorf("%s may %s: %v, want %v", name, what, got, want)
 			}

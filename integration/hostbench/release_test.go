@@ -40,8 +40,8 @@ func BenchmarkBesideReleaseStart(b *testing.B) {
 	today, released := serveBothVersions(b)
 	for _, h := range []*host{today, released} {
 		var next atomic.Int64
-		h.must(loadgen.Load{Callers: 250, Calls: int64(len(sessions))}.Run(b.Context(), func(_ context.Context, _ int) error {
-			return h.call(sessions[next.Add(1)-1], "touch", nil, nil)
+		h.must(loadgen.Load{Callers: 250, Calls: int64(len(sessions))}.Run(b.Context(), func(ctx context.Context, _ int) error {
+			return h.Call(ctx, "touch", nil, nil, snakepit.Session(sessions[next.Add(1)-1]), snakepit.Timeout(patience))
 		}).Err)
 		h.stop()
 	}

@@ -38,7 +38,8 @@ func NewCertified(c Certificate, roster Roster) *Principal {
 }
 
 func (p *Principal) checkCertificate() error {
-	c, what := p.certificate, ""
+	c := p.certificate
+	var what string
 	switch {
 	case p.roster.IsRevoked(c):
 		what = "was revoked"

@@ -89,8 +89,16 @@ func TestEachFieldFindsItsCallAfterARestart(t *testing.T) {
 	tomorrow := timestamppb.New(time.Now().Add(24 * time.Hour))
 	for want, queries := range map[string][]*Query{
 		"shop/a": {
-			{Id: "a"}, {Id: "shop/a"}, {Id: strings.TrimPrefix(shown, "internal error ")}, {Search: shown}, {Session: "ann"}, {Worker: "w1"},
-			{Caller: "shop"}, {Caller: "tenant"}, {Reason: "python_exception"}, {Search: "TEA ann"},
+			{Id: "a"},
+			{Id: "shop/a"},
+			{Id: strings.TrimPrefix(shown, "internal error ")},
+			{Search: shown},
+			{Session: "ann"},
+			{Worker: "w1"},
+			{Caller: "shop"},
+			{Caller: "tenant"},
+			{Reason: "python_exception"},
+			{Search: "TEA ann"},
 		},
 		"b":          {{Pool: "q"}, {Tool: "look"}, {Id: "0123456789ab"}},
 		"c":          {{Kind: Slow}, {SlowerThanUs: 1e6}},

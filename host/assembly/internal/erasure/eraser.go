@@ -115,7 +115,7 @@ func (e *Eraser) round(ctx context.Context, open []replicated.Record) (hasWorked
 	}
 	e.trouble.Store(&next.Error)
 	if next == last || ctx.Err() != nil {
-		return true, nil
+		return true, nil //nolint:nilerr // A host that stops has nothing to report.
 	}
 	if next.Error != "" {
 		e.cfg.Log.Error("this node may still have data of erased sessions, and keeps trying", "error", next.Error)
