@@ -265,6 +265,13 @@ func TestEachKindOfCallerHasItsRightsToJobsAndNoMore(t *testing.T) {
 		}
 	}
 	wantRights(t, callers, rightsToJobs())
+	err := callers["client"].Call(t.Context(), "cancel", map[string]any{"job": "later"}, nil, snakepit.Session("shop"))
+	if err == nil || !strings.Contains(err.Error(), "belongs to a token") {
+		t.Errorf("a client's tool cancels a token's job: %v", err)
+	}
+	if o := b.place.run(t, "token", "create", "acme", "--data-dir", b.data); o.code == 0 || !strings.Contains(o.stderr, "--inherit") {
+		t.Errorf("a token takes the name of a client's jobs: %+v", o)
+	}
 	if count, err := snakepit.CancelJobs(t.Context(), callers["client"], snakepit.JobFilter{Tool: "echo"}); count != 0 || err != nil {
 		t.Errorf("a client has cancelled %d jobs of others: %v", count, err)
 	}

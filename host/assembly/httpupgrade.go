@@ -9,6 +9,7 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/internal/doors/upgrade"
 	"github.com/snakepit-go/snakepit/host/internal/engine/carry"
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -97,7 +98,12 @@ func (u *httpUpgrade) servePredecessors(ctx context.Context, started <-chan stru
 	u.startJobs(ctx)
 	u.startJobs = nil // It holds their arguments.
 	close(port.Ready)
-	port.Carrier.Serve(ctx, port.Calls, func(ctx context.Context, r driver.Request) (carry.Leg, error) { return u.engine.Open(ctx, r) })
+	port.Carrier.Serve(ctx, port.Calls, func(ctx context.Context, r driver.Request) (carry.Leg, error) {
+		if r.Tool == driver.Result { // The last process has admitted the id, which may be a stored job's.
+			ctx = access.With(ctx, access.Trusted())
+		}
+		return u.engine.Open(ctx, r)
+	})
 }
 
 // awaitSuccession blocks until this process has the workers and the host tools that the last process had.

@@ -39,7 +39,7 @@ func (h *Host) openTokens() {
 	}
 	h.tokens.set = tokens.Open(tokens.Config{
 		Dir: dir, Store: h.tokens.store, Records: h.registry.Records(), CaughtUp: h.registry.Ready(), IsNode: h.node != nil, Logger: log,
-		AreAllCurrent: func() bool { return h.node == nil || h.registry.Level() >= replicated.FormRules }, HasSessions: h.hasSessionsOf,
+		AreAllCurrent: func() bool { return h.node == nil || h.registry.Level() >= replicated.FormRules }, HasData: h.hasDataOf,
 		Issued: func() []access.Certificate {
 			return link.Issued(cmp.Or(h.set.host.TLSDir, h.dirs.InData(defaultTLSFolder)))
 		},
@@ -50,10 +50,13 @@ func (h *Host) openTokens() {
 	h.tokens.roster.tokens.Store(h.tokens.set)
 }
 
-// hasSessionsOf is tokens.Config.HasSessions.
-func (h *Host) hasSessionsOf(ctx context.Context, name string) bool {
-	first, _, _ := h.registry.SessionPage(ctx, replicated.SessionQuery{After: name + "/", Limit: 1}) // After an error, none is known.
-	return len(first) > 0 && strings.HasPrefix(string(first[0].ID), name+"/")
+// hasDataOf is tokens.Config.HasData.
+func (h *Host) hasDataOf(ctx context.Context, name string) (bool, error) {
+	first, _, err := h.registry.SessionPage(ctx, replicated.SessionQuery{After: name + "/", Limit: 1})
+	if hasSession := len(first) > 0 && strings.HasPrefix(string(first[0].ID), name+"/"); hasSession || err != nil {
+		return hasSession, err
+	}
+	return h.jobs.HasJobsOf(ctx, name)
 }
 
 // run keeps the tokens up to date until ctx ends.

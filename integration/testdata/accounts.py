@@ -1,4 +1,4 @@
-"""Sessions with a note each, and a call of a host tool."""
+"""Sessions with a note each, and tools for jobs."""
 
 from snakepit import Context, tool
 
@@ -13,6 +13,11 @@ def note(ctx: Context, text: str = "") -> str:
 @tool
 def echo(text: str) -> str:
     return text
+
+
+@tool
+def cancel(ctx: Context, job: str) -> None:
+    ctx.cancel_job(job)
 
 
 @tool

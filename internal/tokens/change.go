@@ -35,9 +35,10 @@ func (s *Set) Create(ctx context.Context, n New) (out Outcome, err error) {
 	if _, hasFile := named(files, t.Name); hasFile || isSuspended {
 		return Outcome{}, nameTaken(t.Name)
 	}
-	hasData := func(name string) bool { return known.hasHad(name) || s.cfg.HasSessions(ctx, name) }
-	if err := checkName(n, isShared, hasData); err != nil {
-		return Outcome{}, err
+	if !n.Inherits && !isShared {
+		if err := s.refuseUsed(ctx, t.Name); err != nil {
+			return Outcome{}, err
+		}
 	}
 	if s.cfg.IsNode && !isShared {
 		out.Warning, err = s.shareAndTie(ctx, entry{ID: idOf(t), Made: known.now(t.Name), Token: t})

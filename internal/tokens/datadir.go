@@ -38,8 +38,8 @@ func (d DataDir) Create(_ context.Context, n New) (out Outcome, err error) {
 	}
 	_, isShared := s.Shared[t.Name]
 	_, noFile := os.Stat(d.file(t.Name))
-	if err := checkName(n, isShared || noFile == nil, s.hasHad); err != nil {
-		return Outcome{}, err
+	if s.Names[t.Name] && !n.Inherits && !isShared && noFile != nil {
+		return Outcome{}, nameUsed(t.Name)
 	}
 	if isShared {
 		out, err = s.writeNamesake(t, out.Secret)
@@ -116,6 +116,11 @@ func (d DataDir) load() (*state, error) {
 	}
 	s := stored.clone()
 	s.dir = d
+	if stored.Names == nil { // Version 1.2 has kept only the names that it has revoked.
+		for name := range s.Ended {
+			s.Names[name] = true
+		}
+	}
 	s.revoke(d.posted())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return s, fmt.Errorf("read %s: %w", d.statePath(), err)

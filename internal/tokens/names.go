@@ -3,7 +3,6 @@ package tokens
 import (
 	"context"
 
-	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -14,21 +13,28 @@ const namesTable = "token-names"
 
 // HasName reports whether a token has a name now, or has ever had it. It doesn't block.
 func (s *Set) HasName(name string) bool {
-	return (*s.present.Load())[name] || s.state.Load().hasHad(name)
+	return (*s.present.Load())[name] || s.state.Load().Names[name]
 }
 
-func (s *state) hasHad(name string) bool {
-	_, isRevoked := s.Ended[name]
-	return s.Names[name] || (isRevoked && names.Valid(name))
-}
-
-// checkName refuses a name under which a new token would get what others have stored, unless that is asked for.
-// isPresent says that a token has the name now, which Create deals with.
-func checkName(t New, isPresent bool, hasData func(name string) bool) error {
-	if t.Inherits || isPresent || !hasData(t.Name) {
-		return nil
+// refuseUsed fails for a name under which a new token would get what others have stored.
+func (s *Set) refuseUsed(ctx context.Context, name string) error {
+	if s.state.Load().Names[name] {
+		return nameUsed(name)
 	}
-	e := errdefs.New(errdefs.Exists, "the name %s is used: an earlier token has had it, or sessions begin with %s/; a new token would get that data", t.Name, t.Name)
+	hasData, err := s.cfg.HasData(ctx, name)
+	switch {
+	case hasData:
+		return nameUsed(name)
+	case err != nil:
+		e := errdefs.New(errdefs.Of(err).Reason, "no token was made, since it isn't known whether jobs begin with %s/: %s", name, errdefs.MessageOf(err))
+		e.Hint = "try again when the jobs can be read, or take the name as it is with --inherit"
+		return e
+	}
+	return nil
+}
+
+func nameUsed(name string) error {
+	e := errdefs.New(errdefs.Exists, "the name %s is used: an earlier token has had it, or sessions or jobs begin with %s/; a new token would get that data", name, name)
 	e.Hint = "choose another name, or hand the data over with --inherit; `snakepit token rotate` gives a token a new secret"
 	return e
 }

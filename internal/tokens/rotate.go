@@ -56,7 +56,8 @@ func (s *Set) Rotate(ctx context.Context, r Rotation) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
-	if err := s.tables.share(ctx, entry{ID: idOf(t), Made: known.now(t.Name), Token: t}, known); err != nil {
+	// The token stays as old as it was, so a revocation that hasn't arrived yet ends it.
+	if err := s.tables.share(ctx, entry{ID: idOf(t), Made: former.Made, Token: t}, known); err != nil {
 		return Outcome{}, err
 	}
 	s.spread(ctx)

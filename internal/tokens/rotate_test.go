@@ -47,6 +47,32 @@ func TestRevocationEndsBothSecretsOfARotatedToken(t *testing.T) {
 	})
 }
 
+func TestRotationDoesNotUndoARevocationThatArrivesLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := twoNodes(t)
+		first := create(t, a)
+		b.stop()
+		revoke(t, b.dir, errdefs.HostUnreachable)
+		time.Sleep(time.Second)
+		second := rotate(t, a, time.Hour)
+		b.start(t, a.link.RecordStore)
+		wantRoles(t, first, "- -", a, b)
+		wantRoles(t, second, "- -", a, b)
+	})
+}
+
+func TestMistypedRevocationReservesNoName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := twoNodes(t)
+		revoke(t, a, errdefs.InvalidArguments)
+		a.stop()
+		a.start(t, b.link.RecordStore)
+		if a.HasName("shop") || b.HasName("shop") {
+			t.Error("the name counts as a token's")
+		}
+	})
+}
+
 func TestTokenThatOnlyAFileHasIsRotatedInThatFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := twoNodes(t)

@@ -25,8 +25,8 @@ type Config struct {
 	Logger   hclog.Logger
 	// AreAllCurrent reports whether all nodes know rotated tokens and revoked certificates.
 	AreAllCurrent func() bool
-	// HasSessions reports whether the id of any session begins with a name and a slash.
-	HasSessions func(ctx context.Context, name string) bool
+	// HasData reports whether the id of any session or job begins with a name and a slash.
+	HasData func(ctx context.Context, name string) (bool, error)
 	// Issued lists the certificates that the authority in this node's folder has made.
 	Issued func() []access.Certificate
 	// OnFileRemoved is called when the removal of a token's file has revoked the token.

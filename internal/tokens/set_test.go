@@ -74,7 +74,7 @@ func (n *node) start(t *testing.T, registry replicated.RecordStore) {
 	n.Set = tokens.Open(tokens.Config{
 		Dir: n.dir, Store: n.store, Records: n.link, CaughtUp: caughtUp, IsNode: true,
 		Logger: hclog.NewNullLogger(), OnFileRemoved: func(context.Context, string) {}, AreAllCurrent: func() bool { return true },
-		HasSessions: func(context.Context, string) bool { return false }, Issued: func() []access.Certificate { return nil },
+		HasData: func(context.Context, string) (bool, error) { return false, nil }, Issued: func() []access.Certificate { return nil },
 	})
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup

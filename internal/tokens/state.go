@@ -80,7 +80,7 @@ type state struct {
 	// doesn't make their tokens younger.
 	Dated map[id]moment `json:"dated"`
 
-	Names     map[string]bool  `json:"names,omitempty"`     // all that a token has had
+	Names     map[string]bool  `json:"names"`               // all that a token has had
 	Suspended map[string]entry `json:"suspended,omitempty"` // the tokens of a restored backup, by name
 
 	dir DataDir

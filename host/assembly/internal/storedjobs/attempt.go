@@ -9,6 +9,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/host/internal/callerloss"
 	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/calllog"
 	"github.com/snakepit-go/snakepit/internal/calls"
 	"github.com/snakepit-go/snakepit/internal/driver"
@@ -79,7 +80,7 @@ func (l *Layer) release(ctx context.Context, attempt string) {
 
 // runCall is a jobs.Door with the host's own rights.
 func (l *Layer) runCall(ctx context.Context, r driver.Request, each func(driver.Message) error) error {
-	c, err := l.cfg.Engine.Open(ctx, r)
+	c, err := l.cfg.Engine.Open(access.With(ctx, access.Trusted()), r)
 	if err != nil {
 		return err
 	}

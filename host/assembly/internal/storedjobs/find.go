@@ -13,16 +13,20 @@ import (
 
 // Find implements jobs.Stored. The request's id has its caller's prefix already.
 func (l *Layer) Find(ctx context.Context, r driver.Request) (jobs.Reader, error) {
+	p := access.Of(ctx)
+	if err := p.Require(access.Any); err != nil {
+		return nil, err
+	}
 	store, err := l.withJobs(ctx)
 	if err != nil {
 		return nil, err
 	}
 	op := calls.OpOf(&r)
 	job, err := store.Get(ctx, r.CallID)
-	if isBeyond(access.Of(ctx), job) {
+	if isBeyond(p, job) {
 		return nil, access.OutOfReach(r.CallID)
 	}
-	if op == calls.Cancel && (err == nil || !access.Of(ctx).IsClient()) { // An operator can cancel a job that can't be read.
+	if op == calls.Cancel && (err == nil || !p.IsClient()) { // An operator can cancel a job that can't be read.
 		job, err = l.cancelBy(jobstore.Store.Cancel)(store, ctx, r.CallID)
 	}
 	if err != nil {

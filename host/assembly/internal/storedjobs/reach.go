@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/snakepit-go/snakepit/internal/access"
+	"github.com/snakepit-go/snakepit/internal/identity"
+	"github.com/snakepit-go/snakepit/internal/jobstore"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -26,14 +28,24 @@ func (l *Layer) checkReach(ctx context.Context, p *access.Principal, r jobwire.R
 	if err := p.CheckReach(ids...); err != nil {
 		return err
 	}
+	return l.checkStored(ctx, r, r.ID, func(job jobwire.Job) bool { return isBeyond(p, job) })
+}
+
+// checkReachOfTool keeps a tool that runs for a caller at the cluster's port from the jobs that have an owner. The ids of a tool
+// in the session shop look like those of the token shop.
+func (l *Layer) checkReachOfTool(ctx context.Context, who caller, r jobwire.Request) error {
+	if r.ID == "" || identity.Decode(who.identity).Kind != identity.Cluster {
+		return nil
+	}
+	return l.checkStored(ctx, r, who.id(r.ID), func(job jobwire.Job) bool { return job.Caller != "" })
+}
+
+// checkStored refuses a request for the stored job with an id, if that job is closed. It leaves it to the request itself to say
+// that there's no such job.
+func (l *Layer) checkStored(ctx context.Context, r jobwire.Request, id string, isClosed func(jobwire.Job) bool) error {
 	if touchesNoOtherJob := r.ID == "" || (r.Job != nil && !r.Job.Replace); touchesNoOtherJob {
 		return nil
 	}
-	return l.checkStored(ctx, p, r.ID)
-}
-
-// checkStored refuses a stored job that is beyond a client. It leaves it to the request itself to say that there's no such job.
-func (l *Layer) checkStored(ctx context.Context, p *access.Principal, id string) error {
 	store, err := l.existing(ctx)
 	if store == nil {
 		return err
@@ -41,9 +53,19 @@ func (l *Layer) checkStored(ctx context.Context, p *access.Principal, id string)
 	switch job, err := store.Get(ctx, id); {
 	case errdefs.ReasonOf(err) == errdefs.CallNotFound:
 		return nil
-	case isBeyond(p, job):
+	case isClosed(job):
 		return access.OutOfReach(id)
 	default:
 		return err
 	}
+}
+
+// HasJobsOf reports whether the id of any job begins with a name and a slash.
+func (l *Layer) HasJobsOf(ctx context.Context, name string) (bool, error) {
+	store, err := l.existing(ctx)
+	if store == nil {
+		return false, err
+	}
+	first, err := store.List(ctx, jobstore.Filter{Prefix: name + "/"}, "", 1)
+	return len(first.Jobs) > 0, err
 }

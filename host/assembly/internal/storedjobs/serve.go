@@ -52,6 +52,9 @@ func (l *Layer) ServeWorker(ctx context.Context, pool, caller string, inv driver
 		req.Job.Caller = cmp.Or(req.Job.Caller, caller)
 	}
 	who := l.callerOfWorker(worker{pool: pool, session: string(inv.Session), call: inv.ID}, req.Identity)
+	if err := l.checkReachOfTool(ctx, who, req); err != nil {
+		return nil, err
+	}
 	// A worker that gives only one form gives this one. A token may read its job's result, so that is the declared form.
 	carrier := driver.Request{Metadata: inv.Metadata, Tables: who.owner == "", Declared: who.owner != "", Caller: string(inv.Session)}
 	return l.answer(ctx, request{Request: req, caller: who, carrier: carrier})
