@@ -34,3 +34,6 @@ func (h *Host) SessionsToErase(ctx context.Context, ids []string) (all []string,
 	}
 	return all, nil
 }
+
+// EraseResults drops the ends of some closed sessions' calls for good. Its errors are those of the file system.
+func (h *Host) EraseResults(sessions []string) error { return h.callIDs.Erase(sessions) }

@@ -142,6 +142,41 @@ func TestErasureLeavesNoByteOnASingleHost(t *testing.T) {
 	wantWholeCustomer(t, c, "bob@shop")
 }
 
+func TestErasedResultIsNotTakenBackFromItsWorker(t *testing.T) {
+	t.Parallel()
+	for _, knob := range []string{"results_on_disk=true", "results_on_disk=false"} {
+		t.Run(knob, func(t *testing.T) {
+			t.Parallel()
+			p := newPlace(t)
+			data := filepath.Join(p.dir, "data")
+			start := func() *server {
+				return p.serve(t, p.adapter(t, "customers.py"), append(knobs(knob), "--workers", "1", "--data-dir", data)...)
+			}
+			host := start()
+			c, err := client.Dial(t.Context(), decode[struct{ Socket string }](t, p.shell(t, "cat "+quote(filepath.Join(data, "host.json")))).Socket)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, session := range []string{"ann", "bob"} {
+				args := map[string]any{"text": secretOf(session), "times": 1}
+				if err := c.Call(t.Context(), "remember", args, nil, snakepit.Session(session), snakepit.CallID(session+"-1")); err != nil {
+					t.Fatal(err)
+				}
+			}
+			_ = c.Close()
+			p.must(t, "sessions", "close", "ann", "--erase", "--data-dir", data)
+
+			host.stop(t, syscall.SIGKILL)
+			start()
+			p.must(t, "result", "bob-1", "--data-dir", data)
+			if o := p.run(t, "result", "ann-1", "--data-dir", data); o.code == 0 || !strings.Contains(o.stderr, "erased") {
+				t.Errorf("the erased result: %+v", o)
+			}
+			wantNoFileWith(t, data, secretOf("ann"))
+		})
+	}
+}
+
 func TestErasureByHTTPReachesOnlyOwnSessionsAndNamesFilesThatWereSetAside(t *testing.T) {
 	t.Parallel()
 	d := choreDoors(t)

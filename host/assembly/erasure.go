@@ -21,9 +21,7 @@ const erasureWait = 5 * time.Minute
 // a row here. The eraser itself sees to the registry.
 func (h *Host) erasureSteps() []erasure.Step {
 	return []erasure.Step{
-		{Place: "the kept results", Erase: func(_ context.Context, sessions []string) error {
-			return h.engine.Handover().KeptResults().Erase(sessions, h.set.host.ResultTTL)
-		}},
+		{Place: "the kept results", Erase: func(_ context.Context, sessions []string) error { return h.engine.EraseResults(sessions) }},
 		{Place: "the crash reports", Erase: func(_ context.Context, sessions []string) error {
 			return crashes.Erase(h.dirs.InData(crashes.Folder), sessions)
 		}},

@@ -27,6 +27,10 @@ func (t *Table) collect(ctx context.Context, left leftCall) {
 	if own := t.kept.Find(key); !keptresults.IsMissing(own) && (own.GetError() == nil || isLaterVerdict(own, left)) {
 		return
 	}
+	if t.isErased(left) {
+		t.addEnded(left) //nolint:contextcheck // nothing fetches it
+		return
+	}
 	kept, err := readEnded(ctx, left)
 	if err != nil && !keptresults.IsMissing(t.kept.Find(key)) {
 		return // two workers may have run an idempotent call, and a result counts before an error
@@ -86,15 +90,22 @@ func withoutWorker(err error) error {
 	return err
 }
 
-// addEnded adds a call whose end its worker keeps. It's fetched for its first reader.
+// addEnded adds a call whose end its worker keeps. It's fetched for its first reader. Of an erased call only the id stays used.
 func (t *Table) addEnded(left leftCall) {
 	call := left.Call
 	call.TTL = time.Until(left.until)
 	call.Fetch = func(e *results.Entry) {
 		t.engine.Go(func() { t.fetch(left, e) })
 	}
+	if t.isErased(left) {
+		t.keepIDUsed(call)
+		return
+	}
 	t.noteDoubt(left)
-	t.results.Add(call)
+	if e, added := t.results.Add(call); added && t.isErased(left) { // Erase has run since the first look.
+		t.keepIDUsed(call)
+		e.Forget()
+	}
 }
 
 // fetch reads an ended call from its worker, which needs no slot.

@@ -40,14 +40,18 @@ type Store struct {
 
 	hasGivenWay atomic.Bool // any result, since New
 
-	erasing sync.RWMutex             // guards erased, and is shared while a result is added
-	erased  map[uint64]time.Duration // by SessionDigest: the latest expiry of a result that is erased
+	erasing sync.RWMutex // guards erased, and is shared while a result is added
+	erased  map[erased]erasure
+
+	saving      sync.Mutex // guards erasurePath, and is held while that file is written
+	erasurePath string     // empty: erasures are only in memory
 
 	mu       sync.Mutex // guards all below
 	rows     map[replicated.ClaimKey]row
 	expiring map[time.Duration]*bucket // by the second in which they are removed
 	backlogs map[*backlog]bool
 	stopped  bool
+	sweep    *time.Timer // removes the file of erasures; may be nil
 
 	delivered      []replicated.ClaimKey // in the order of their delivery; some rows may be gone
 	deliveredBytes int64
@@ -69,7 +73,7 @@ type bucket struct {
 // New makes a store for so many bytes of chunks, results and errors, and as many bytes of copies.
 func New(bytes int64) *Store {
 	s := &Store{began: time.Now(), bytes: bytes, rows: map[replicated.ClaimKey]row{}, expiring: map[time.Duration]*bucket{}, backlogs: map[*backlog]bool{}}
-	s.erased = map[uint64]time.Duration{}
+	s.erased = map[erased]erasure{}
 	s.room.Store(bytes)
 	s.copyRoom.Store(bytes)
 	return s
@@ -86,7 +90,7 @@ func (s *Store) Add(key replicated.ClaimKey, r *Result, keep time.Duration) (fit
 func (s *Store) add(key replicated.ClaimKey, r *Result, keep time.Duration, makesRoom bool) (fits bool) {
 	s.erasing.RLock()
 	defer s.erasing.RUnlock()
-	if s.isErased(r, time.Since(s.began)+keep) {
+	if s.isErased(r, time.Now().Add(keep)) {
 		if r.GetCopy() {
 			return false
 		}
@@ -268,6 +272,9 @@ func (s *Store) Stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stopped = true
+	if s.sweep != nil {
+		s.sweep.Stop()
+	}
 	for _, b := range s.expiring {
 		b.timer.Stop()
 	}

@@ -1,6 +1,7 @@
 package results
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -84,6 +85,19 @@ func (t *Table) Add(c Call) (e *Entry, added bool) {
 		e.expiry = time.AfterFunc(c.TTL, e.Forget)
 	}
 	return e, true
+}
+
+// EndedOf lists the entries of some sessions' calls that have ended, here or in a worker that keeps the end.
+func (t *Table) EndedOf(sessions []string) (ended []*Entry) {
+	sessions = slices.Sorted(slices.Values(sessions))
+	for _, found := range t.entries.Range {
+		e, _ := found.(*Entry)
+		_, isListed := slices.BinarySearch(sessions, string(e.Session))
+		if hasEnded, _ := e.Outcome(); isListed && (hasEnded || e.Fetch != nil) {
+			ended = append(ended, e)
+		}
+	}
+	return ended
 }
 
 // Close forgets all entries.
