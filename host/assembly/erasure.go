@@ -17,11 +17,12 @@ import (
 // erasureWait bounds an erasure whose context has no deadline.
 const erasureWait = 5 * time.Minute
 
-// erasureSteps lists the places in a node's data directory that can hold a session's bytes. Whatever stores more of them needs
-// a row here. The eraser itself sees to the registry.
+// erasureSteps lists the places in a node's data directory and memory that can hold a session's bytes. Whatever stores more of
+// them needs a row here. The eraser itself sees to the registry.
 func (h *Host) erasureSteps() []erasure.Step {
 	return []erasure.Step{
 		{Place: "the kept results", Erase: func(_ context.Context, sessions []string) error { return h.engine.EraseResults(sessions) }},
+		{Place: "the MCP tasks", Erase: h.eraseMCPTasks},
 		{Place: "the crash reports", Erase: func(_ context.Context, sessions []string) error {
 			return crashes.Erase(h.dirs.InData(crashes.Folder), sessions)
 		}},
@@ -30,6 +31,13 @@ func (h *Host) erasureSteps() []erasure.Step {
 		{Place: "the stored jobs", Erase: func(ctx context.Context, _ []string) error { return h.jobs.Scrub(ctx) }},
 		{Place: "files that were set aside", Erase: func(context.Context, []string) error { return refuseSetAside(h.dirs.SetAside()) }},
 	}
+}
+
+func (h *Host) eraseMCPTasks(_ context.Context, sessions []string) error {
+	if erase := h.http.eraseMCP.Load(); erase != nil {
+		(*erase)(sessions)
+	}
+	return nil
 }
 
 // refuseSetAside leaves the files to the operator, since they may be the only copy of other sessions' data.

@@ -88,6 +88,7 @@ func (h *Host) httpRoutes() (routes []web.Route, background []func(context.Conte
 		mcp.Inherit(port.Engine.MCP)
 		h.http.mcpSessions.Store(new(mcp.Sessions))
 	}
+	h.http.eraseMCP.Store(new(mcp.Erase))
 	routes = append(api.Routes(), web.Route{Pattern: "/mcp", Role: access.Call, Serve: mcp.Serve})
 	grpc, methods := api.RPC.HTTP()
 	for _, method := range methods {

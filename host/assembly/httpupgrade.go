@@ -30,7 +30,8 @@ type httpUpgrade struct {
 	engine    *host.Host            // set by attach
 	hostTools []string              // that the engine had when it left
 
-	mcpSessions atomic.Pointer[func() []byte] // nil: the port isn't served yet
+	mcpSessions atomic.Pointer[func() []byte]           // nil: the port isn't served yet
+	eraseMCP    atomic.Pointer[func(sessions []string)] // nil: the port isn't served yet
 }
 
 // mayHandPortOn reports whether the host has an HTTP port, and can be upgraded.

@@ -30,6 +30,9 @@ func (absentMCP) Run(context.Context) {}
 // Inherit has nothing to do.
 func (absentMCP) Inherit([]byte) {}
 
+// Erase has nothing to do.
+func (absentMCP) Erase([]string) {}
+
 // Sessions returns none.
 func (absentMCP) Sessions() []byte { return nil }
 

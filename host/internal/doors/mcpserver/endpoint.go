@@ -96,6 +96,12 @@ func (e *Endpoint) Run(ctx context.Context) {
 	e.node.jobs.Close()
 }
 
+// Erase forgets the ended calls and tasks of some of the host's sessions.
+func (e *Endpoint) Erase(sessions []string) {
+	e.prepare()
+	e.node.jobs.Erase(sessions)
+}
+
 func (e *Endpoint) start(ctx context.Context) {
 	e.prepare()
 	e.offering.Do(func() { e.node.offerRelay(context.WithoutCancel(ctx), e.relayName) })

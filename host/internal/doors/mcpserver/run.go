@@ -26,6 +26,7 @@ func (n *node) start(ctx context.Context, c *client, in invocation) (*mcptool.Jo
 		return nil, err
 	}
 	spec := mcptool.JobSpec{ID: cmp.Or(in.task, in.seed, rand.Text()), Owner: c.owner(), Tool: in.tool.Name, Pool: in.tool.Pool, Task: in.task != ""}
+	spec.Session = c.principal.Own(string(req.Session))
 	spec.KeepsResult = in.hasOwnKey && n.stdio != nil // That door can't ask whether the key still means the task's call.
 	if in.hasOwnKey || (in.key != "" && in.task == "") {
 		spec.Call = digest(spec.Owner, in.key, req.Pool, req.Tool, string(req.Session), canonical(in.arguments))

@@ -25,12 +25,13 @@ const (
 
 // JobSpec describes a job.
 type JobSpec struct {
-	ID    string
-	Owner string // the principal's name
-	Tool  string
-	Pool  string
-	Call  string // is the same for the repeats of a call with a key; empty: it has none
-	Task  bool
+	ID      string
+	Owner   string // the principal's name
+	Tool    string
+	Pool    string
+	Session string // as the host names it; empty: the call has none
+	Call    string // is the same for the repeats of a call with a key; empty: it has none
+	Task    bool
 	// KeepsResult makes an ended task hold its result, which is otherwise read by the call's id.
 	KeepsResult bool
 	Limit       int64 // of the owner's jobs at once; zero: none
@@ -182,9 +183,21 @@ func (t *Jobs) Sweep(ttl time.Duration) {
 			t.remove(j)
 		}
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.endedTasks = slices.DeleteFunc(t.endedTasks, func(j *Job) bool { return t.byID[j.ID] != j })
+	t.trimEndedTasks()
+}
+
+// Erase forgets the ended jobs of some sessions.
+func (t *Jobs) Erase(sessions []string) {
+	sessions = slices.Sorted(slices.Values(sessions))
+	for _, j := range t.all() {
+		if _, isListed := slices.BinarySearch(sessions, j.Session); !isListed {
+			continue
+		}
+		if news, _ := j.read(Visit{}); news.End != nil {
+			t.remove(j)
+		}
+	}
+	t.trimEndedTasks()
 }
 
 // StopTasks ends the contexts of all tasks.
@@ -211,6 +224,12 @@ func (t *Jobs) all() []*Job {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Collect(maps.Values(t.byID))
+}
+
+func (t *Jobs) trimEndedTasks() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.endedTasks = slices.DeleteFunc(t.endedTasks, func(j *Job) bool { return t.byID[j.ID] != j })
 }
 
 func (t *Jobs) finish(j *Job, end *End) {

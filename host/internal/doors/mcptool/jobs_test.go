@@ -77,3 +77,36 @@ func TestSlowClientLosesLinesAndIsToldSo(t *testing.T) {
 		t.Errorf("got %d notes", len(notes))
 	}
 }
+
+func TestErasureForgetsOnlyTheEndedJobsOfItsSessions(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var table mcptool.Jobs
+		defer table.Close()
+		defer table.StopTasks()
+		stays := map[mcptool.JobSpec]bool{
+			{ID: "task", Session: "ann", Task: true}:    false,
+			{ID: "call", Session: "ann"}:                false,
+			{ID: "running", Session: "ann", Task: true}: true,
+			{ID: "other", Session: "bob", Task: true}:   true,
+		}
+		for spec := range stays {
+			_, err := table.Start(t.Context(), spec, func(ctx context.Context, j *mcptool.Job) *mcptool.End {
+				if j.ID == "running" {
+					<-ctx.Done()
+				}
+				return &mcptool.End{Failure: "the card is wrong"}
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		synctest.Wait()
+		table.Erase([]string{"eve", "ann"})
+		for spec, want := range stays {
+			if news := table.Visit(t.Context(), mcptool.Visit{Job: spec.ID}); (news != nil) != want {
+				t.Errorf("%s gives %+v", spec.ID, news)
+			}
+		}
+	})
+}
