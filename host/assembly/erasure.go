@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/snakepit-go/snakepit/host/assembly/internal/erasure"
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/crashes"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/names"
@@ -88,7 +89,16 @@ func (h *Host) EraseSessions(ctx context.Context, ids ...string) (away []string,
 	if err != nil {
 		return nil, err
 	}
-	return h.eraser.Erase(ctx, sessions)
+	return h.eraser.Erase(ctx, prefixOf(access.Of(ctx)), sessions)
+}
+
+// prefixOf returns the text that begins the ids of a token's sessions. It's empty for a caller that reaches all sessions.
+func prefixOf(p *access.Principal) string {
+	if !p.IsBearer() {
+		return ""
+	}
+	const anyID = "x"
+	return strings.TrimSuffix(p.Own(anyID), anyID)
 }
 
 func (h *Host) refuseErasure() error {

@@ -14,5 +14,6 @@
 // # Errors
 //
 // [Eraser.Erase] fails with conflict for a node whose step has failed, and with deadline for nodes that haven't reported. Both
-// errors name the nodes, and the erasure goes on.
+// errors name the nodes, and the erasure goes on. It fails with queue_full if the open erasures have used up the room of the
+// sessions' owner or of the table, and with payload_too_large for a request that exceeds an owner's whole room.
 package erasure

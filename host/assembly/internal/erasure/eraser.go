@@ -52,6 +52,7 @@ type Config struct {
 // Eraser is one node's part in all erasures.
 type Eraser struct {
 	cfg     Config
+	quota   quota
 	trouble atomic.Pointer[string] // why this node's last round has failed
 
 	// Only Run uses these. They are the versions up to which each step, and the registry's scrub, has succeeded since the start.
@@ -60,7 +61,9 @@ type Eraser struct {
 }
 
 // New starts nothing.
-func New(cfg Config) *Eraser { return &Eraser{cfg: cfg, stepped: make([]uint64, len(cfg.Steps))} }
+func New(cfg Config) *Eraser {
+	return &Eraser{cfg: cfg, quota: quota{writing: map[string]int{}}, stepped: make([]uint64, len(cfg.Steps))}
+}
 
 // Run does this node's part until ctx ends. It needs a registry that has caught up.
 func (e *Eraser) Run(ctx context.Context) {

@@ -122,7 +122,7 @@ func TestFloodOfErasuresSharesItsScrubs(t *testing.T) {
 		var callers sync.WaitGroup
 		for i := range 100 {
 			callers.Go(func() {
-				if away, err := a.Erase(t.Context(), []string{strconv.Itoa(i)}); err != nil || len(away) > 0 {
+				if away, err := a.Erase(t.Context(), "", []string{strconv.Itoa(i)}); err != nil || len(away) > 0 {
 					t.Error(away, err)
 				}
 			})
@@ -140,7 +140,7 @@ func TestNodeThatIsDownIsNamedAndErasesLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := twoNodes(fsm.StatusDown)
 		a.start(t)
-		away, err := a.Erase(t.Context(), []string{"ann"})
+		away, err := a.Erase(t.Context(), "", []string{"ann"})
 		if err != nil || !slices.Equal(away, []string{"node-b"}) || len(a.Warnings()) != 1 {
 			t.Error(away, err, a.Warnings())
 		}
@@ -156,13 +156,13 @@ func TestLiveNodeThatIsSilentOrFailsIsNamedInTheError(t *testing.T) {
 		a.start(t)
 		bounded, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if _, err := a.Erase(bounded, []string{"ann"}); errdefs.ReasonOf(err) != errdefs.Deadline || !strings.Contains(err.Error(), "node-b") {
+		if _, err := a.Erase(bounded, "", []string{"ann"}); errdefs.ReasonOf(err) != errdefs.Deadline || !strings.Contains(err.Error(), "node-b") {
 			t.Errorf("with a silent node: %v", err)
 		}
 
 		b.isStuck.Store(true)
 		b.start(t)
-		_, err := a.Erase(t.Context(), []string{"eve"})
+		_, err := a.Erase(t.Context(), "", []string{"eve"})
 		if errdefs.ReasonOf(err) != errdefs.Conflict || !strings.Contains(err.Error(), "node-b may still have their data in the second") {
 			t.Fatalf("with a failing node: %v", err)
 		}
@@ -171,5 +171,41 @@ func TestLiveNodeThatIsSilentOrFailsIsNamedInTheError(t *testing.T) {
 		}
 		b.isStuck.Store(false)
 		b.wantSettled(t, 2) // The step that had succeeded isn't repeated.
+	})
+}
+
+func TestOwnersLeaveRoomToEachOtherAndToOperators(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a, _ := twoNodes(fsm.StatusDown)
+		a.start(t)
+		idsOf := func(prefix string, count int) []string {
+			return slices.Repeat([]string{prefix + strings.Repeat("x", 240)}, count)
+		}
+		fill := func(prefix string) (admitted int) {
+			for ; ; admitted++ {
+				_, err := a.Erase(t.Context(), prefix, idsOf(prefix, 1000))
+				if errdefs.ReasonOf(err) == errdefs.QueueFull {
+					return admitted
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		if _, err := a.Erase(t.Context(), "shop/", idsOf("shop/", 10_000)); errdefs.ReasonOf(err) != errdefs.PayloadTooLarge {
+			t.Errorf("a request beyond the whole room: %v", err)
+		}
+		for _, prefix := range []string{"shop/", "shop2/", "a<b/", "d/"} {
+			if admitted := fill(prefix); admitted != 8 {
+				t.Errorf("%s has room for %d requests", prefix, admitted)
+			}
+		}
+		if admitted := fill("e/"); admitted > 1 {
+			t.Errorf("%d requests have taken the operators' room", admitted)
+		}
+		if _, err := a.Erase(t.Context(), "", idsOf("shop/", 10_000)); err != nil {
+			t.Errorf("an operator: %v", err)
+		}
 	})
 }

@@ -30,19 +30,15 @@ type progress struct {
 }
 
 // Erase blocks until no live node's data directory has a byte of some sessions, which have ended. It returns the names of the nodes
-// that are down, and that erase them when they are back.
-func (e *Eraser) Erase(ctx context.Context, sessions []string) (away []string, _ error) {
+// that are down, and that erase them when they are back. prefix begins all ids of a caller that reaches only its own sessions, and
+// is empty for an operator.
+func (e *Eraser) Erase(ctx context.Context, prefix string, sessions []string) (away []string, _ error) {
 	if e.cfg.Registry == nil {
 		return nil, e.eraseAlone(ctx, sessions)
 	}
 	request := rand.Text()
-	err := Each(ctx, slices.Collect(slices.Chunk(sessions, sessionsPerRecord)), func(ctx context.Context, some []string) error {
-		value, _ := json.Marshal(some) // Each text has an encoding.
-		_, err := e.cfg.Registry.Records().Put(ctx, erasuresTable, request+rand.Text(), value, replicated.Absent)
-		return err
-	})
-	if err != nil {
-		return nil, errNotRecorded(err)
+	if err := e.record(ctx, request, prefix, sessions); err != nil {
+		return nil, err
 	}
 	return e.await(ctx, request)
 }
@@ -63,6 +59,27 @@ func (e *Eraser) eraseAlone(ctx context.Context, sessions []string) (failure err
 	}
 	if failure != nil {
 		return errFailed([]member{{name: e.cfg.Node, report: report{Error: oneLine(failure)}}})
+	}
+	return nil
+}
+
+func (e *Eraser) record(ctx context.Context, request, prefix string, sessions []string) error {
+	var values [][]byte
+	for some := range slices.Chunk(sessions, sessionsPerRecord) {
+		value, _ := json.Marshal(some) // Each text has an encoding.
+		values = append(values, value)
+	}
+	release, err := e.quota.reserve(prefix, values, func() []replicated.Record { return e.cfg.Registry.ListRecords(erasuresTable) })
+	if err != nil {
+		return err
+	}
+	defer release()
+	err = Each(ctx, values, func(ctx context.Context, value []byte) error {
+		_, err := e.cfg.Registry.Records().Put(ctx, erasuresTable, request+rand.Text(), value, replicated.Absent)
+		return err
+	})
+	if err != nil {
+		return errNotRecorded(err)
 	}
 	return nil
 }
