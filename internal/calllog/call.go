@@ -54,6 +54,9 @@ func recordOf(c *Call, now time.Time) *record {
 	}
 	r.Reason = name(string(cmp.Or(e.Reason, errdefs.Internal)))
 	r.Message, r.Detail = names.Abridge(e.Message, 2*maxMessage), names.Abridge(detail, 2*maxDetail)
+	if e.Reason == errdefs.InvalidArguments { // Its texts may quote an argument.
+		r.Message, r.Detail = name(e.Path), ""
+	}
 	if e.IsPrivate() {
 		r.ErrorId = conceal.IDOf(cmp.Or(e.Where.Call, c.Where.Call))
 	}

@@ -204,6 +204,15 @@ func TestDamageCostsOneRecordAndIsReported(t *testing.T) {
 	}
 }
 
+func TestRecordOfInvalidArgumentsQuotesNoValue(t *testing.T) {
+	t.Parallel()
+	err := &errdefs.Error{Reason: errdefs.InvalidArguments, Message: `"4111" is no integer`, Hint: `send 4111`, Path: "$.card"}
+	r := recordOf(&Call{Err: err}, time.Now())
+	if r.GetReason() != string(errdefs.InvalidArguments) || r.GetMessage() != "$.card" || r.GetDetail() != "" {
+		t.Errorf("the record is %v", r)
+	}
+}
+
 func TestEraseLeavesNoByteOfASession(t *testing.T) {
 	t.Parallel()
 	for name, add := range map[string]func(t *testing.T, l *Log) *Log{
