@@ -4,6 +4,7 @@ package integration_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -119,6 +120,17 @@ func TestPageDiscardsNothingThatItsUserTypedSelectedOrFocused(t *testing.T) {
 	t.Parallel()
 	chromium := chromiumPath(t)
 	newPlace(t).foreign(t).exec(t, "node", "browser_input.mjs", chromium, filepath.Join(program.Root(t), "host", "internal", "doors", "page", "assets"))
+}
+
+func TestPageMovesASessionToAnotherPool(t *testing.T) {
+	slow.System(t)
+	chromium := chromiumPath(t)
+	p := newPlace(t)
+	data := filepath.Join(p.dir, "data")
+	p.write(t, "pools.yaml", fmt.Sprintf("pool_size: 1\npools: {stable: {adapter: %q}, canary: {adapter: %[1]q}}", p.adapter(t, "shapes.py")))
+	p.servePools(t, append(knobs(), "-c", filepath.Join(p.dir, "pools.yaml"), "--data-dir", data)...)
+	p.must(t, "call", "visit", "--pool", "stable", "--session", "ann", "--data-dir", data)
+	p.foreign(t).exec(t, "node", "browser_pools.mjs", chromium, p.signInLink(t, "--data-dir", data))
 }
 
 func TestPageInABrowser(t *testing.T) {

@@ -207,7 +207,7 @@ test("a record has a long error whole, and only its own printed lines", async ()
 test("an operator finds jobs by the names that their callers use", async () => {
   await open({ prefix: "inv-47" });
   await heading("2 jobs");
-  assert.equal(await page.getByRole("button", { name: /^(Retry|Cancel) all/ }).count(), 0);
+  assert.equal(await page.getByRole("button", { name: /^(Retry|Cancel|Delete) all/ }).count(), 0);
   await open({ session: "cay" });
   await heading("1 job");
   await row("shop/inv-47").waitFor();
@@ -250,6 +250,35 @@ test("a session has its last use and the size of its state, and its end names it
   await press("button", "End shop/dee");
   await see("jobs and its schedules are cancelled");
   await press("button", "Go back");
+  await open({ id: "schedule:default:reindex" });
+});
+
+test("ended jobs are deleted singly and by a filter", async () => {
+  const ids = ["old-1", "old-2", "old-3"];
+  for (const id of ids) await submit({ tool: "nothing", id });
+  await Promise.all(ids.map(end));
+  await open({ id: "shop/old-1" });
+  await press("button", "Delete job shop/old-1");
+  await confirm("Delete job");
+  await see("There is no such job");
+  await open({ prefix: "shop/old-" });
+  await heading("2 jobs");
+  await checkAtBothWidths("ended");
+  await press("button", "Delete all ended");
+  await confirm("Delete all ended");
+  await see("2 jobs deleted.");
+  for (const id of ids) assert.equal((await ask(`jobs/${id}`)).status, 404);
+});
+
+test("an erased session takes its jobs along", async () => {
+  await submit({ tool: "nothing", id: "of-dee", session: "dee-2" });
+  await end("of-dee");
+  await page.goto(`${origin}/#sessions?search=dee+shop`);
+  await press("button", "Erase shop/dee-2");
+  await confirm("Erase");
+  await see("Erase shop/dee-2: erased.");
+  await heading("2 found");
+  assert.equal((await ask("jobs/of-dee")).status, 404);
   await open({ id: "schedule:default:reindex" });
 });
 

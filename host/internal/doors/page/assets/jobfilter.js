@@ -36,6 +36,8 @@ export function filterActions(filter, isExact) {
       change(`Retry all ${state ?? "failed"}`, `Each ${state ?? "failed"} job that fits this filter runs again, on all pages.`, "POST /v1/jobs/retry", "retried"),
     isExact && [undefined, "queued", "running"].includes(state) &&
       change(`Cancel all ${state ?? "unfinished"}`, `Each ${state ?? "unfinished"} job that fits this filter ends, on all pages. Schedules that tools declare stay.`, "DELETE /v1/jobs", "cancelled"),
+    isExact && [undefined, "done", "failed", "cancelled"].includes(state) &&
+      change(`Delete all ${state ?? "ended"}`, `Each ${state ?? "ended"} job that fits this filter is deleted with its arguments and its result, on all pages.`, "POST /v1/jobs/delete", "deleted"),
     h("a", { href: "#jobs" }, "Clear the filter"),
   ];
 }

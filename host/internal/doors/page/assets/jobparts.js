@@ -82,6 +82,10 @@ export function actionsOf(job) {
   ];
 }
 
+/** @param {Job} job */
+export const deleteAction = (job) => !isUnfinished(job) &&
+  action("Delete job", job.id, "The job is deleted with its arguments, its result and its attempts. A repeated submission of its id runs again.", "DELETE /v1/jobs/*/record");
+
 /** @param {Job} job after the cancel */
 function cancelOutcome(job) {
   if (isUnfinished(job)) return "Its tool is told to stop.";

@@ -5,7 +5,7 @@ import { get, read, segment } from "./api.js";
 import { badge, card, h, keyed, more, pre, save } from "./dom.js";
 import { count, counted, moment, nameOf, span } from "./format.js";
 import { jobLogsLink } from "./joblogs.js";
-import { actionsOf, attemptsOf, errorLink, errorText, isDeclared, isSchedule, jobLink, nextTime, progressOf, repetition, stateOf, when, whyLate } from "./jobparts.js";
+import { actionsOf, attemptsOf, deleteAction, errorLink, errorText, isDeclared, isSchedule, jobLink, nextTime, progressOf, repetition, stateOf, when, whyLate } from "./jobparts.js";
 import { parse } from "./json.js";
 import { sessionLink, workerLink } from "./links.js";
 import { PagedTable } from "./lists.js";
@@ -29,7 +29,7 @@ export async function jobRecord(id, operates) {
   const { job, texts, table } = record;
   const [runs, members] = await Promise.all([isSchedule(job) && runsOf(id), operates ? get("/v1/nodes").then(({ nodes }) => nodes) : []]);
   return [
-    heading(stateOf(job), actionsOf(job), operates && jobLogsLink(job)),
+    heading(stateOf(job), actionsOf(job), deleteAction(job), operates && jobLogsLink(job)),
     keyed("facts", h("section", { class: "card" }, facts(job, operates))),
     runs && keyed("runs", card("Last runs", table.draw(runs, (run) => `${run.id} ${run.state}`, RUN_COLUMNS, "No run has ended yet."))),
     job.history.length > 0 && keyed("attempts", card("Attempts, newest first", attemptList(job, members, operates))),

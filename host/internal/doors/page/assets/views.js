@@ -8,6 +8,7 @@ import { badge, card, h, keyed, openDialog, pre, table, warning } from "./dom.js
 import { age, bytes, count, moment, nameOf, span, stacksText, sum } from "./format.js";
 import { workerLink } from "./links.js";
 import { currentSearch, keptSearchBox, PAGE, PagedTable, pager } from "./lists.js";
+import { sessionActions } from "./sessionactions.js";
 
 const workerTable = new PagedTable("workers");
 
@@ -122,9 +123,8 @@ const memoryColumns = (members) => ({
 /** @param {boolean} operates */
 export async function sessions(operates) {
   if (sessionQuery.search !== currentSearch()) sessionQuery = { search: currentSearch(), ends: [] };
-  const [list, { nodes: members }, { workers }] = await Promise.all([sessionPage(sessionQuery), get("/v1/nodes"), get("/v1/activity/workers")]);
+  const [list, { nodes: members }, { workers }, { pools }] = await Promise.all([sessionPage(sessionQuery), ...["/v1/nodes", "/v1/activity/workers", "/v1/status"].map(get)]);
   const live = new Set(workers.map((w) => w.id)); // a session's record names its last worker, also after that worker has ended
-  const choice = () => h("label", {}, "To node", h("select", { name: "node" }, members.map((n) => h("option", { value: n.id }, n.name))));
   return [h("h1", {}, "Sessions"), card(`${count(list.total)} ${list.search ? "found" : "open"}`, sessionControls(list), table(list.sessions, {
     Session: (s) => s.id,
     Pool: (s) => s.pool,
@@ -134,9 +134,7 @@ export async function sessions(operates) {
     "Last used": (s) => (s.used_at ? `${span(Math.max(1, Math.round((Date.now() - Date.parse(s.used_at)) / 1000)))} ago` : "–"),
     Size: (s) => bytes(Number(s.state_bytes ?? 0) + Number(s.memory?.size ?? 0)),
     ...(list.sessions.some((s) => s.memory) && memoryColumns(members)),
-    Actions: operates && ((s) => h("div", { class: "row" },
-      members.length > 1 && action("Move", s.id, choice(), "POST /v1/sessions/*/move"),
-      action("End", s.id, "The session ends after its calls, and its state and memory are lost. Its unfinished jobs and its schedules are cancelled.", "DELETE /v1/sessions/*"))),
+    Actions: operates && ((s) => sessionActions(s, members, pools)),
   }, list.search ? "Nothing fits the search." : "A call that names a session opens it."))];
 }
 

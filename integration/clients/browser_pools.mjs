@@ -1,0 +1,19 @@
+// Chromium on a host with the pools stable and canary, of which stable has the session ann.
+
+import assert from "node:assert/strict";
+import { address, browser, check, faults, page, press, see } from "./browser_page.mjs";
+
+try {
+  await page.goto(address);
+  await press("link", "Sessions");
+  await page.getByRole("cell", { name: "stable", exact: true }).waitFor();
+  await check("sessions-of-two-pools");
+  await press("button", "Change pool ann");
+  assert.deepEqual(await page.getByLabel("To pool").getByRole("option").allInnerTexts(), ["canary"]);
+  await press("button", "Change pool", page.getByRole("dialog"));
+  await see("Change pool ann: done.");
+  await page.getByRole("cell", { name: "canary", exact: true }).waitFor();
+  assert.deepEqual(faults, []);
+} finally {
+  await browser.close();
+}
