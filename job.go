@@ -84,6 +84,8 @@ type Job struct {
 
 	caller     Caller
 	isDeclared bool // Submit had the option Declared
+	// prepared is how a transaction has submitted the job. Another job may have its id. nil: the host has described the stored job.
+	prepared *jobwire.Job
 }
 
 // Submit stores a job, and blocks until it's on disk. The job outlives ctx, this program and the host's crash, and never
@@ -128,6 +130,9 @@ func FindJob(ctx context.Context, c Caller, id string) (*Job, error) {
 //
 // The result has the form that this reader asks for. It's [Declared] also if [Submit] has returned j with that option.
 func (j *Job) Result(ctx context.Context, out any, opts ...CallOption) error {
+	if err := j.confirm(ctx); err != nil {
+		return err
+	}
 	const noBound = 10 * 365 * 24 * time.Hour // in place of the host's call_timeout
 	opts = slices.Concat([]CallOption{Timeout(noBound)}, opts, []CallOption{CallID(j.ID)})
 	if j.isDeclared {
@@ -162,6 +167,9 @@ func (j *Job) Delete(ctx context.Context) error {
 }
 
 func (j *Job) ask(ctx context.Context, request jobwire.Request, opts ...CallOption) error {
+	if err := j.confirm(ctx); err != nil {
+		return err
+	}
 	var answer jobwire.Job
 	if err := j.caller.Call(ctx, jobwire.Tool, request, &answer, opts...); err != nil {
 		return err
@@ -170,9 +178,30 @@ func (j *Job) ask(ctx context.Context, request jobwire.Request, opts ...CallOpti
 	return nil
 }
 
+// confirm fails with conflict if a transaction has submitted j, and a different job has its id.
+func (j *Job) confirm(ctx context.Context) error {
+	want := j.prepared
+	if want == nil {
+		return nil
+	}
+	var has jobwire.Job
+	if err := j.caller.Call(ctx, jobwire.Tool, jobwire.Request{Op: jobwire.Get, ID: j.ID}, &has); err != nil {
+		return err
+	}
+	if has.Digest == want.Digest && has.Every == want.Every && has.Cron == want.Cron && has.Zone == want.Zone && has.Needs == want.Needs {
+		return nil
+	}
+	e := errdefs.New(errdefs.Conflict, "a different job has the id %q, so the transaction's job doesn't run under it", j.ID)
+	e.Hint = "after the commit, Jobs lists the transaction's job as failed, under this id with a suffix"
+	return e
+}
+
 func (j *Job) update(described jobwire.Job) {
 	next := jobOf(described, j.caller)
 	next.isDeclared = j.isDeclared
+	if described.IsPrepared {
+		next.prepared = &described
+	}
 	*j = *next
 }
 

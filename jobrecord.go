@@ -28,6 +28,9 @@ type JobAttempt struct {
 
 // Record reads the job's record, and updates the job. Errors: call_not_found.
 func (j *Job) Record(ctx context.Context) (*JobRecord, error) {
+	if err := j.confirm(ctx); err != nil {
+		return nil, err
+	}
 	var answer jobwire.Record
 	if err := j.caller.Call(ctx, jobwire.Tool, jobwire.Request{Op: jobwire.Read, ID: j.ID}, &answer); err != nil {
 		return nil, err

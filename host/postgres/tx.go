@@ -21,7 +21,8 @@ import (
 //
 // The host c checks the tool, the arguments and the plan now. It needs no connection to the database for that. A delay counts from
 // the commit, and the returned job can be asked about after the commit. If a different job has the id then, this job fails with
-// conflict under a longer id, which [snakepit.Jobs] lists. It also fails if a job that it needs is missing then. No quota refuses it.
+// conflict under a longer id, which [snakepit.Jobs] lists, and the returned job's methods fail with conflict. Plan.Replace replaces
+// only a job of the same owner. The job also fails if a job that it needs is missing then. No quota refuses it.
 //
 // Errors: those of Submit; invalid_config if tx is in another database. After an error, roll tx back.
 func SubmitTx(ctx context.Context, tx any, c snakepit.Caller, tool string, in any, plan snakepit.Plan, opts ...snakepit.CallOption) (*snakepit.Job, error) {
@@ -58,6 +59,7 @@ func (t inTransaction) Call(ctx context.Context, tool string, in, out any, opts 
 	if inserted == 0 {
 		return errdefs.New(errdefs.InvalidConfig, "the transaction is in the database of another cluster's jobs")
 	}
+	prepared.Job.IsPrepared = true
 	job, err := values.Encode(prepared.Job)
 	if err != nil {
 		return err

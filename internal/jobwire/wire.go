@@ -155,6 +155,7 @@ type Job struct {
 	Digest     uint64 `json:"digest,omitempty"`
 	IsDeferred bool   `json:"deferred,omitempty"`
 
+	IsPrepared bool      `json:"prepared,omitempty"` // it's stored only once a transaction commits; set by the client
 	IsStopping bool      `json:"stopping,omitempty"` // it's cancelled, and its tool hasn't stopped yet
 	Progress   *Progress `json:"progress,omitempty"` // of a running job, or how many of the jobs that it waits for have ended
 	Error      *Failure  `json:"error,omitempty"`    // of its latest attempt, or the refusal that it waits after

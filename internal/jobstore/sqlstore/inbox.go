@@ -92,8 +92,11 @@ func (s *store) readInbox(ctx context.Context, last int64) (*step, error) {
 }
 
 // addCommitted can't refuse a job. If another job has its id, it fails under a longer id, and can be retried. It
-// fails for good if a job that it needs is missing.
+// fails for good if a job that it needs is missing. It replaces only a job of its own owner.
 func (c *change) addCommitted(ctx context.Context, r record) error {
+	if former := c.withID(r.ID); former.exists() && former.owner != r.Owner {
+		r.Replace = false
+	}
 	found, refusal := c.repeatedBy(r)
 	if found.exists() {
 		c.renew(found, r)

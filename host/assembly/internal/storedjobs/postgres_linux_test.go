@@ -43,7 +43,7 @@ func TestJobOfATransactionExistsOnlyIfThatCommits(t *testing.T) {
 	never := submit(rolledBack, "never", "?")
 	committed, err := db.BeginTx(t.Context(), nil)
 	r.must(err)
-	submit(committed, "taken", "!")
+	taken := submit(committed, "taken", "!")
 	submit(committed, "b", "b")
 	last := submit(committed, "c", "c")
 	r.wantText(r.submit(c, "add", args{"item": "a"}, snakepit.Plan{}, snakepit.CallID("taken"), snakepit.Session("s")), "a")
@@ -54,6 +54,8 @@ func TestJobOfATransactionExistsOnlyIfThatCommits(t *testing.T) {
 	r.wantText(r.submit(c, "add", args{"item": "d"}, snakepit.Plan{}, snakepit.CallID("d"), snakepit.Session("s")), "abcd")
 	r.wantText(last, "abc")
 	r.wantError(never.Refresh(t.Context()), errdefs.CallNotFound, "")
+	r.wantError(taken.Result(t.Context(), new(string)), errdefs.Conflict, "a different job")
+	r.wantError(taken.Delete(t.Context()), errdefs.Conflict, "a different job")
 	if ids := r.ids(c); !strings.HasPrefix(ids, "d c b taken~") {
 		t.Errorf("the jobs are %s", ids)
 	}

@@ -41,9 +41,9 @@ func (l *Layer) checkReachOfTool(ctx context.Context, who caller, r jobwire.Requ
 }
 
 // checkStored refuses a request for the stored job with an id, if that job is closed. It leaves it to the request itself to say
-// that there's no such job.
+// that there's no such job. A transaction's job replaces only a job of its own owner, so it needs no look at the database.
 func (l *Layer) checkStored(ctx context.Context, r jobwire.Request, id string, isClosed func(jobwire.Job) bool) error {
-	if touchesNoOtherJob := r.ID == "" || (r.Job != nil && !r.Job.Replace); touchesNoOtherJob {
+	if touchesNoOtherJob := r.ID == "" || r.Op == jobwire.Prepare || (r.Job != nil && !r.Job.Replace); touchesNoOtherJob {
 		return nil
 	}
 	store, err := l.existing(ctx)
