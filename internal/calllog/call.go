@@ -54,7 +54,7 @@ func recordOf(c *Call, now time.Time) *record {
 	}
 	r.Reason = name(string(cmp.Or(e.Reason, errdefs.Internal)))
 	r.Message, r.Detail = names.Abridge(e.Message, 2*maxMessage), names.Abridge(detail, 2*maxDetail)
-	if e.Reason == errdefs.InvalidArguments { // Its texts may quote an argument.
+	if e.Reason == errdefs.InvalidArguments && e.Path != "" { // Its texts may quote the argument at that path.
 		r.Message, r.Detail = name(e.Path), ""
 	}
 	if e.IsPrivate() {

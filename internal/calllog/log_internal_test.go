@@ -211,6 +211,10 @@ func TestRecordOfInvalidArgumentsQuotesNoValue(t *testing.T) {
 	if r.GetReason() != string(errdefs.InvalidArguments) || r.GetMessage() != "$.card" || r.GetDetail() != "" {
 		t.Errorf("the record is %v", r)
 	}
+	err = errdefs.New(errdefs.InvalidArguments, "tool add takes no chunks")
+	if r := recordOf(&Call{Err: err}, time.Now()); r.GetMessage() != err.Message {
+		t.Errorf("without a path, the record is %v", r)
+	}
 }
 
 func TestEraseLeavesNoByteOfASession(t *testing.T) {
