@@ -10,6 +10,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -116,9 +118,11 @@ func (p *parts) guard(cfg Config) *exec.Cmd {
 }
 
 // pairEnvironment is the program's environment, since some of the program's packages are initialized in guard and shim. The pair keeps
-// its own settings of Go's runtime, and is no worker even if its host descends from one.
+// its own settings of Go's runtime, and is no worker even if its host descends from one. It gets no knobs, since they may hold secrets,
+// and a worker in a PID namespace sees the shim.
 func pairEnvironment() []string {
-	return append(os.Environ(), "GOTRACEBACK=single", "GOMAXPROCS=2", "GOGC=100", "GOMEMLIMIT=off", "GODEBUG=", tokenVariable+"=")
+	env := slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "SNAKEPIT_") })
+	return append(env, "GOTRACEBACK=single", "GOMAXPROCS=2", "GOGC=100", "GOMEMLIMIT=off", "GODEBUG=", tokenVariable+"=")
 }
 
 func (p *parts) takeConn() (*net.UnixConn, error) {
