@@ -85,7 +85,7 @@ func appendCommand(all []string, line string) []string {
 	if !ok || rest == "" || rest[0] != '-' && !unicode.IsLower(rune(rest[0])) {
 		return all // it's the name of something else
 	}
-	for _, end := range []string{" #", " &", " |", " >", "   "} {
+	for _, end := range []string{" #", " &", " |", " >", " 2>", "   "} {
 		line, _, _ = strings.Cut(line, end)
 	}
 	return append(all, strings.Join(strings.Fields(line), " "))
