@@ -42,7 +42,8 @@ type Host struct {
 
 	reconfiguring chan struct{} // full while Reconfigure or ChangePools changes the pools
 	running       atomic.Bool
-	seated        chan struct{} // closed when the workers and sessions of an earlier host are in place
+	seated        chan struct{}     // closed when the workers and sessions of an earlier host are in place
+	spareTrial    chan *memoryTrial // hands a trial from one move between pools to the next
 	unwatched     unwatched
 
 	callIDs  *callids.Table
@@ -73,6 +74,7 @@ func New(cfg Config) (*Host, error) {
 		epoch:         time.Now().Add(-1),
 		reconfiguring: make(chan struct{}, 1),
 		seated:        make(chan struct{}),
+		spareTrial:    make(chan *memoryTrial),
 	}
 	h.peer.host, h.handover.host = h, h
 	h.unwatched.added = make(chan struct{}, 1)

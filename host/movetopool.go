@@ -2,19 +2,15 @@ package host
 
 import (
 	"context"
-	"errors"
 
-	"github.com/snakepit-go/snakepit/host/internal/engine/durability"
-	"github.com/snakepit-go/snakepit/host/internal/engine/pool"
 	"github.com/snakepit-go/snakepit/host/internal/engine/sessions"
-	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // MoveSessionToPool gives a session to another pool of its owner, with its state, its memory and its hooks' data. It returns the
-// pool that had the session, which this host needn't have any more. The session's earlier calls run first, and later calls that name
-// no pool follow the session. It blocks until the deadline of ctx, or without one for call_timeout.
+// pool that had the session, which this host needn't have any more. The session's earlier calls run first, and later calls follow
+// the session, also if they name a pool that had it. It blocks until the deadline of ctx, or without one for call_timeout.
 //
 // Errors: session_not_found; session_expired; pool_not_found; queue_timeout; conflict if the pool can't load the memory, or the
 // session has stored jobs; version_mismatch while a node runs an earlier version; those of a worker's start, of the save hook
@@ -70,80 +66,31 @@ func (h *Host) moveToPool(ctx context.Context, id driver.SessionID, to string) (
 	if _, err := p.AwaitTools(ctx); err != nil {
 		return "", err
 	}
-	trial := &memoryTrial{host: h, pool: p, session: id, loads: h.sessions.Memory.NewSingleTrial(h)}
-	defer trial.stop(ctx)
+	trial := h.trialOf(ctx, p)
+	defer trial.offer(ctx)
 	if h.sessions.Memory.HasCheckpoint(id) { // The worker starts now, so that the session's calls needn't wait for that.
 		if err := trial.start(ctx); err != nil {
 			return "", err
 		}
 	}
-	return record.Pool, h.sessions.MoveToPool(ctx, sessions.PoolMove{Session: id, To: p, Try: trial.load})
-}
-
-// memoryTrial has a worker with a pool's code, outside that pool, load one session's checkpoint.
-type memoryTrial struct {
-	host    *Host
-	pool    *pool.Pool
-	session driver.SessionID
-	loads   *durability.Trial
-	worker  driver.Worker // nil: none was started
-}
-
-// start does nothing if the worker runs. The worker does without a GPU if the pool's workers have them all.
-func (t *memoryTrial) start(ctx context.Context) (err error) {
-	if t.worker != nil {
-		return nil
-	}
-	conf, launcher := t.pool.Config(), t.host.cfg.Launcher
-	spec := driver.Spec{Pool: conf.Name, Command: conf.Command, Settings: conf.Settings, Timeout: conf.StartTimeout}
-	w, err := launcher.Launch(ctx, adaptercode.TrialSpec(spec), t.loads)
-	if _, lacksGPU := errors.AsType[adaptercode.ShortageError](err); lacksGPU {
-		w, err = launcher.Launch(ctx, adaptercode.TrialSpec(adaptercode.WithoutDevices(spec)), t.loads)
-	}
-	if err != nil {
-		return errdefs.Wrap(errdefs.ReasonOf(err), err, "the session stays, since no worker with the code of pool %s has started to try its memory", conf.Name)
-	}
-	t.worker = w
-	return nil
-}
-
-func (t *memoryTrial) load(ctx context.Context) error {
-	if !t.host.sessions.Memory.HasCheckpoint(t.session) {
-		return nil
-	}
-	if err := t.start(ctx); err != nil {
-		return err
-	}
-	isOfCode, err := t.loads.Load(ctx, t.worker, t.session)
-	switch {
-	case err == nil:
-		return nil
-	case !isOfCode || ctx.Err() != nil:
-		return errdefs.Wrap(errdefs.ReasonOf(err), err, "the session stays, since its memory couldn't be tried")
-	}
-	e := errdefs.New(errdefs.Conflict, "the session stays, since pool %s can't load its memory: %s", t.pool.Name(), errdefs.MessageOf(err))
-	e.Hint = "give that pool the missing classes, or convert the memory in on_memory_migrate (`snakepit manual sessions`)"
-	return e
-}
-
-func (t *memoryTrial) stop(ctx context.Context) {
-	if t.worker == nil {
-		return
-	}
-	if err := t.worker.Stop(context.WithoutCancel(ctx)); err != nil {
-		t.host.log.Warn("a trial worker couldn't be stopped", "pool", t.pool.Name(), "error", err)
-	}
+	try := func(ctx context.Context) error { return trial.load(ctx, id) }
+	return record.Pool, h.sessions.MoveToPool(ctx, sessions.PoolMove{Session: id, To: p, Try: try})
 }
 
 // followToPool opens a call in its session's new pool, if the session has moved there since the call found its tool. Otherwise it
 // returns refusal.
 func (c *Call) followToPool(o opening, refusal error) error {
 	reason := errdefs.ReasonOf(refusal)
-	if c.req.Pool != "" || errdefs.MayHaveRun(refusal) || (reason != errdefs.SessionMoved && reason != errdefs.InvalidArguments) {
+	if c.req.Session == "" || errdefs.MayHaveRun(refusal) || (reason != errdefs.SessionMoved && reason != errdefs.InvalidArguments) {
 		return refusal
 	}
-	former, present := c.target.pool, c.host.resolver.recorded(o.wait, c.req.Session)
-	if present == nil || present.Name() == former.Name() {
+	former := c.target.pool
+	record, err := c.host.cfg.Registry.Session(o.wait, c.req.Session)
+	if err != nil || record.Pool == former.Name() || (c.req.Pool != "" && !record.AnswersTo(c.req.Pool)) {
+		return refusal
+	}
+	present := c.host.pools.Named(record.Pool)
+	if present == nil {
 		return refusal
 	}
 	t, err := c.host.resolver.inPool(o.wait, present, c.req.Tool)

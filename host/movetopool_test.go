@@ -28,8 +28,15 @@ func (r *rig) mustMoveToPool(id driver.SessionID, to, wantFrom string) {
 
 func (r *rig) wantCallIn(id driver.SessionID, pool string) {
 	r.Helper()
-	r.must(driver.Request{Tool: "echo", Session: id})
-	r.must(driver.Request{Tool: "echo", Session: id, Pool: pool})
+	for _, named := range []string{"", "ml", "canary"} {
+		call, err := r.Open(r.Context(), driver.Request{Tool: "echo", Session: id, Pool: named})
+		if err != nil {
+			r.Fatalf("naming %q: %v", named, err)
+		}
+		if _, err := call.Recv(r.Context()); err != nil || call.Pool() != pool {
+			r.Errorf("naming %q: ran in %s, %v; want %s", named, call.Pool(), err, pool)
+		}
+	}
 }
 
 func TestSessionGoesToAnotherPoolAndBackWithItsState(t *testing.T) {
@@ -37,10 +44,10 @@ func TestSessionGoesToAnotherPoolAndBackWithItsState(t *testing.T) {
 		first := r.setting("set", "a", "before")
 		first.Pool = "ml"
 		r.must(first)
+		r.fails(driver.Request{Tool: "echo", Session: "a", Pool: "canary"}, errdefs.InvalidArguments)
 		r.mustMoveToPool("a", "canary", "ml")
 		r.mustMoveToPool("a", "canary", "canary")
 		r.wantCallIn("a", "canary")
-		r.fails(first, errdefs.InvalidArguments)
 		r.must(r.setting("set", "a", "there"))
 		r.mustMoveToPool("a", "ml", "canary")
 		r.wantCallIn("a", "ml")
@@ -64,7 +71,7 @@ func TestCallsThatWaitBehindAMoveFollowTheirSessionToItsPool(t *testing.T) {
 		}()
 		synctest.Wait()
 		named := r.setting("set", "a", "named")
-		named.CallID, named.Named = "key", true
+		named.CallID, named.Named, named.Pool = "key", true, "ml"
 		for _, ended := range []<-chan error{running, moved, r.start(r.Context(), r.setting("set", "a", "later")), r.start(r.Context(), named)} {
 			if err := <-ended; err != nil {
 				r.Fatal(err)

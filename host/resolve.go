@@ -41,7 +41,7 @@ type target struct {
 // because a choice made here would change with the order in which the pools start.
 func (s *resolver) resolve(ctx context.Context, r driver.Request) (target, error) {
 	if r.Pool != "" {
-		return s.inNamedPool(ctx, r.Pool, r.Tool)
+		return s.inNamedPool(ctx, s.poolMeant(ctx, r), r.Tool)
 	}
 	if t := s.hostTool(ctx, r); t != nil {
 		return target{tool: &t.Tool, host: t}, nil
@@ -56,6 +56,20 @@ func (s *resolver) resolve(ctx context.Context, r driver.Request) (target, error
 		return s.inPool(ctx, p, r.Tool)
 	}
 	return s.inAnyPool(ctx, r.Tool)
+}
+
+// poolMeant is the pool that a request names, unless its session has moved from that pool to another.
+func (s *resolver) poolMeant(ctx context.Context, r driver.Request) string {
+	if r.Session == "" {
+		return r.Pool
+	}
+	if p := s.sessions.PoolOf(r.Session); p != nil && p.Name() == r.Pool {
+		return r.Pool
+	}
+	if record, err := s.registry.Session(ctx, r.Session); err == nil && record.AnswersTo(r.Pool) {
+		return record.Pool
+	}
+	return r.Pool
 }
 
 // recorded is the pool of a session that the registry has but this node's table doesn't;

@@ -56,12 +56,22 @@ $ curl -s -H "$AUTH" --json '{"pool": "canary"}' localhost:9568/v1/sessions/bob/
 1
 $ snakepit call visit --session bob --pool canary
 2 xx
+$ for s in c d e; do snakepit call visit --session $s --pool canary; done
+1 x
+1 x
+1 x
+$ snakepit sessions move --from-pool canary --pool stable | wc -l
+4
+$ snakepit sessions move bob --pool canary
+moved session=bob from=stable to=canary
+$ snakepit call visit --session bob --pool stable
+3 xxx
 $ snakepit deploy --rollback > back.log 2>&1; grep -o -m1 'sessions move --from-pool canary --pool OTHER' back.log
 sessions move --from-pool canary --pool OTHER
 $ snakepit sessions move --from-pool canary --pool stable
 moved session=bob from=canary to=stable
-$ snakepit call visit --session bob
-3 xxx
+$ snakepit call visit --session bob --pool canary
+4 xxxx
 $ kill $(jobs -p); wait
 '''
 `

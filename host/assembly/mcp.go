@@ -38,14 +38,14 @@ func (m mcpHost) Offer(ctx context.Context, tool snakepit.HostTool) error {
 	return m.host.Offer(ctx, tool)
 }
 
-func (m mcpHost) PoolOfSession(ctx context.Context, id string) string {
+func (m mcpHost) PoolsOfSession(ctx context.Context, id string) driver.Session {
 	own := driver.SessionID(access.Of(ctx).Own(id))
 	if m.host.registry != nil { // SessionDetails would ask the session's node.
 		record, _ := m.host.registry.Session(ctx, own) // An unknown session is in no pool.
-		return record.Pool
+		return record
 	}
 	details, _ := m.Engine.SessionDetails(ctx, own)
-	return details.Pool
+	return details.Session
 }
 
 func (m mcpHost) IsNode() bool { return m.host.node != nil }

@@ -100,8 +100,7 @@ func (r *MemoryRegistry) SetSessionPool(id SessionID, epoch uint64, pool string)
 	if s.Epoch != epoch {
 		return Session{}, EpochFenced(id, s.Epoch, epoch)
 	}
-	s.Pool, s.Home = pool, ""
-	return r.put(s), nil
+	return r.put(s.MovedTo(pool)), nil
 }
 
 // CloseSession implements [Registry].

@@ -46,6 +46,8 @@ type Session struct {
 	Concurrent bool // its calls don't wait for each other
 	// Availability says what happens to it when its node can't be reached; empty: strict.
 	Availability Availability
+	// FormerPools are the last pools that had it before Pool, the oldest first. The slice is never changed in place.
+	FormerPools []string
 }
 
 // SessionUse is how a session is used, as only the node that owns it knows.

@@ -135,7 +135,7 @@ func (s *state) setSessionPool(c *snakepitv1.SetSessionPool, epoch uint64) (Outc
 		return Outcome{}, err
 	}
 	moved := *known
-	moved.Pool, moved.Home = c.GetPool(), ""
+	moved.Session = known.MovedTo(c.GetPool())
 	delete(s.lastHomes, moved.ID) // That worker belongs to the other pool.
 	if s.checkOwner(moved.Owner) != nil {
 		s.watch.noteNodes() // No node may have had the other pool, so the leader must look again.

@@ -145,7 +145,8 @@ func (m *registryModel) setSessionPool(c *snakepitv1.SetSessionPool, epoch uint6
 	case s.Epoch != c.GetEpoch():
 		return errdefs.Fenced
 	}
-	s.Pool, s.Home, s.Epoch = c.GetPool(), "", epoch
+	s = s.MovedTo(c.GetPool())
+	s.Epoch = epoch
 	m.sessions[id] = s
 	return ""
 }

@@ -18,7 +18,7 @@ func sessionToWire(s driver.Session) *snakepitv1.SessionRecord {
 	w := &snakepitv1.SessionRecord{
 		Id: string(s.ID), Pool: s.Pool, Home: string(s.Home), Epoch: s.Epoch, Metadata: s.Metadata,
 		Affinity: string(s.Affinity), Concurrent: s.Concurrent, Owner: s.Owner.Node, OwnerIncarnation: s.Owner.Incarnation,
-		Availability: string(s.Availability),
+		Availability: string(s.Availability), FormerPools: s.FormerPools,
 	}
 	if s.TTL != 0 {
 		w.Ttl = durationpb.New(s.TTL)
@@ -34,7 +34,7 @@ func sessionFromWire(w *snakepitv1.SessionRecord) driver.Session {
 		ID: driver.SessionID(w.GetId()), Pool: w.GetPool(), Home: driver.WorkerID(w.GetHome()), Epoch: w.GetEpoch(),
 		TTL: w.GetTtl().AsDuration(), Metadata: w.GetMetadata(), Affinity: driver.Affinity(w.GetAffinity()), Concurrent: w.GetConcurrent(),
 		Owner:        driver.Owner{Node: w.GetOwner(), Incarnation: w.GetOwnerIncarnation()},
-		Availability: driver.Availability(w.GetAvailability()),
+		Availability: driver.Availability(w.GetAvailability()), FormerPools: w.GetFormerPools(),
 	}
 	if w.GetOpenedAt() != nil {
 		s.OpenedAt = w.GetOpenedAt().AsTime()

@@ -39,10 +39,10 @@ func (h ForMCP) Run(ctx context.Context, r driver.Request, each func(driver.Mess
 	return each(driver.Message{Payload: result, Last: true})
 }
 
-// PoolOfSession implements assembly.MCPHost.
-func (h ForMCP) PoolOfSession(ctx context.Context, id string) string {
+// PoolsOfSession implements assembly.MCPHost.
+func (h ForMCP) PoolsOfSession(ctx context.Context, id string) driver.Session {
 	s, _ := h.Session(ctx, id) // A token with the role call sees no sessions.
-	return s.Pool
+	return driver.Session{Pool: s.Pool, FormerPools: s.FormerPools}
 }
 
 // StartingPools names the pools that have no worker yet, and will probably get one. An empty name is any pool.

@@ -19,6 +19,7 @@ type SessionDetails struct {
 
 	Affinity     string         `json:"affinity" doc:"what happens to its calls when its worker is busy or gone: hint, home, strict_queue or strict_fail_fast"`
 	Availability string         `json:"availability" doc:"strict if another node takes the session over when its node is lost; local if the session stays on its node"`
+	FormerPools  []string       `json:"former_pools,omitempty" doc:"the pools that had it before it moved; a call that names one of them follows the session"`
 	Concurrent   bool           `json:"concurrent" doc:"true: its calls run at the same time"`
 	TTL          float64        `json:"ttl" doc:"seconds without a call after which it expires; 0: it never expires"`
 	Use          *SessionUse    `json:"use,omitempty" doc:"the session's recent and current calls; absent if the node that owns it doesn't answer"`
@@ -44,7 +45,7 @@ type SessionValue struct {
 func sessionDetailsOf(d host.SessionDetails) SessionDetails {
 	out := SessionDetails{
 		SessionStatus: sessionOf(d.SessionStatus), Affinity: string(d.Affinity), Availability: string(d.Availability), Concurrent: d.Concurrent,
-		TTL: max(d.TTL, 0).Seconds(), State: []SessionValue{},
+		FormerPools: d.FormerPools, TTL: max(d.TTL, 0).Seconds(), State: []SessionValue{},
 	}
 	if out.Affinity == "" {
 		out.Affinity = string(driver.AffinityHint)
@@ -96,6 +97,7 @@ func sessionDetailsFromWire(w *snakepitv1.GetSessionResponse) host.SessionDetail
 	d.TTL = micros(w.GetTtlUs())
 	d.Affinity = driver.Affinity(w.GetAffinity())
 	d.Concurrent = w.GetConcurrent()
+	d.FormerPools = w.GetFormerPools()
 	d.Availability = driver.Availability(w.GetAvailability())
 	if u := w.GetUse(); u != nil {
 		d.Use = &driver.SessionUse{UsedAt: date(u.GetUsedAt()), ExpiresAt: date(u.GetExpiresAt()), Running: int(u.GetRunning()), Waiting: int(u.GetWaiting())}

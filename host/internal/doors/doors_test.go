@@ -249,8 +249,8 @@ func postAccepting(mediaType string) func(*testing.T, *node) error {
 
 type withoutRelay struct{ httpapi.API }
 
-func (withoutRelay) Offer(context.Context, snakepit.HostTool) error { return errors.ErrUnsupported }
-func (withoutRelay) PoolOfSession(context.Context, string) string   { return "" }
+func (withoutRelay) Offer(context.Context, snakepit.HostTool) error        { return errors.ErrUnsupported }
+func (withoutRelay) PoolsOfSession(context.Context, string) driver.Session { return driver.Session{} }
 
 func sendMCP(t *testing.T, n *node) error {
 	t.Helper()

@@ -3145,7 +3145,9 @@ type GetSessionResponse struct {
 	// How long it lasts without a use, in microseconds; 0: for ever.
 	TtlUs uint64 `protobuf:"varint,6,opt,name=ttl_us,json=ttlUs,proto3" json:"ttl_us,omitempty"`
 	// The state that the host keeps for it, sorted by key: at most 64 KiB.
-	State         []*SessionValue `protobuf:"bytes,7,rep,name=state,proto3" json:"state,omitempty"`
+	State []*SessionValue `protobuf:"bytes,7,rep,name=state,proto3" json:"state,omitempty"`
+	// The pools that had it before it moved. A call that names one of them follows the session.
+	FormerPools   []string `protobuf:"bytes,8,rep,name=former_pools,json=formerPools,proto3" json:"former_pools,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3225,6 +3227,13 @@ func (x *GetSessionResponse) GetTtlUs() uint64 {
 func (x *GetSessionResponse) GetState() []*SessionValue {
 	if x != nil {
 		return x.State
+	}
+	return nil
+}
+
+func (x *GetSessionResponse) GetFormerPools() []string {
+	if x != nil {
+		return x.FormerPools
 	}
 	return nil
 }
@@ -5204,7 +5213,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"unloadable\x18\t \x01(\bR\n" +
 	"unloadable\"-\n" +
 	"\x11GetSessionRequest\x12\x18\n" +
-	"\asession\x18\x01 \x01(\tR\asession\"\x9b\x02\n" +
+	"\asession\x18\x01 \x01(\tR\asession\"\xbe\x02\n" +
 	"\x12GetSessionResponse\x122\n" +
 	"\x06status\x18\x01 \x01(\v2\x1a.snakepit.v1.SessionStatusR\x06status\x12)\n" +
 	"\x03use\x18\x02 \x01(\v2\x17.snakepit.v1.SessionUseR\x03use\x12\x1a\n" +
@@ -5214,7 +5223,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"concurrent\x12\"\n" +
 	"\favailability\x18\x05 \x01(\tR\favailability\x12\x15\n" +
 	"\x06ttl_us\x18\x06 \x01(\x04R\x05ttlUs\x12/\n" +
-	"\x05state\x18\a \x03(\v2\x19.snakepit.v1.SessionValueR\x05state\"\xb0\x01\n" +
+	"\x05state\x18\a \x03(\v2\x19.snakepit.v1.SessionValueR\x05state\x12!\n" +
+	"\fformer_pools\x18\b \x03(\tR\vformerPools\"\xb0\x01\n" +
 	"\n" +
 	"SessionUse\x123\n" +
 	"\aused_at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x06usedAt\x129\n" +

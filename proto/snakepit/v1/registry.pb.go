@@ -2597,7 +2597,9 @@ type SessionRecord struct {
 	// when empty), or "local": it doesn't.
 	Availability string `protobuf:"bytes,60,opt,name=availability,proto3" json:"availability,omitempty"`
 	// Absent if it has never used its memory; only in a snapshot and in RestoreSession.
-	Memory        *MemoryRecord `protobuf:"bytes,150,opt,name=memory,proto3" json:"memory,omitempty"`
+	Memory *MemoryRecord `protobuf:"bytes,150,opt,name=memory,proto3" json:"memory,omitempty"`
+	// The last eight pools that had it, the oldest first; only in a snapshot and in RestoreSession.
+	FormerPools   []string `protobuf:"bytes,220,rep,name=former_pools,json=formerPools,proto3" json:"former_pools,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2726,6 +2728,13 @@ func (x *SessionRecord) GetAvailability() string {
 func (x *SessionRecord) GetMemory() *MemoryRecord {
 	if x != nil {
 		return x.Memory
+	}
+	return nil
+}
+
+func (x *SessionRecord) GetFormerPools() []string {
+	if x != nil {
+		return x.FormerPools
 	}
 	return nil
 }
@@ -5205,7 +5214,7 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\x06status\x18\x0e \x01(\x0e2\x17.snakepit.v1.NodeStatusR\x06status\x12<\n" +
 	"\frehome_after\x18< \x01(\v2\x19.google.protobuf.DurationR\vrehomeAfter\x12/\n" +
 	"\x05pause\x18= \x01(\v2\x19.google.protobuf.DurationR\x05pause\x12<\n" +
-	"\flease_length\x18Z \x01(\v2\x19.google.protobuf.DurationR\vleaseLength\"\xcc\x04\n" +
+	"\flease_length\x18Z \x01(\v2\x19.google.protobuf.DurationR\vleaseLength\"\xf0\x04\n" +
 	"\rSessionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
@@ -5222,7 +5231,8 @@ const file_snakepit_v1_registry_proto_rawDesc = "" +
 	"\x11owner_incarnation\x18\x1f \x01(\x04R\x10ownerIncarnation\x12-\n" +
 	"\x05state\x18  \x03(\v2\x17.snakepit.v1.StateEntryR\x05state\x12\"\n" +
 	"\favailability\x18< \x01(\tR\favailability\x122\n" +
-	"\x06memory\x18\x96\x01 \x01(\v2\x19.snakepit.v1.MemoryRecordR\x06memory\x1a;\n" +
+	"\x06memory\x18\x96\x01 \x01(\v2\x19.snakepit.v1.MemoryRecordR\x06memory\x12\"\n" +
+	"\fformer_pools\x18\xdc\x01 \x03(\tR\vformerPools\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb6\x02\n" +

@@ -74,9 +74,9 @@ func (h *fakeHost) StartingPools(context.Context) []string {
 	return slices.Clone(h.starting)
 }
 
-func (*fakeHost) Offer(context.Context, snakepit.HostTool) error { return errors.ErrUnsupported }
-func (*fakeHost) PoolOfSession(context.Context, string) string   { return "" }
-func (*fakeHost) Relays() []string                               { return nil }
+func (*fakeHost) Offer(context.Context, snakepit.HostTool) error        { return errors.ErrUnsupported }
+func (*fakeHost) PoolsOfSession(context.Context, string) driver.Session { return driver.Session{} }
+func (*fakeHost) Relays() []string                                      { return nil }
 
 func (h *fakeHost) IsNode() bool {
 	h.mu.Lock()

@@ -110,7 +110,9 @@ func (h pickyHost) Run(ctx context.Context, r driver.Request, each func(driver.M
 	return h.fakeHost.Run(ctx, r, each)
 }
 
-func (h pickyHost) PoolOfSession(_ context.Context, id string) string { return h.pools[id] }
+func (h pickyHost) PoolsOfSession(_ context.Context, id string) driver.Session {
+	return driver.Session{Pool: h.pools[id]}
+}
 
 func TestTextWithJSONIsParsedOnlyAfterARefusal(t *testing.T) {
 	t.Parallel()

@@ -29,9 +29,9 @@ func (s *server) sessionIn(ctx context.Context, pool string, name driver.Session
 	if name == "" || pool == "" || !s.hasSeveralPools.Load() {
 		return name
 	}
-	owner := s.Host.PoolOfSession(ctx, string(name))
+	first := s.Host.PoolsOfSession(ctx, string(name))
 	companion := toolhints.CompanionOf(string(name), pool)
-	if owner == pool || (owner == "" && s.Host.PoolOfSession(ctx, companion) != pool) {
+	if first.AnswersTo(pool) || (first.Pool == "" && !s.Host.PoolsOfSession(ctx, companion).AnswersTo(pool)) {
 		return name
 	}
 	return driver.SessionID(companion)

@@ -35,8 +35,9 @@ type Host interface {
 	CloseSession(ctx context.Context, id string) error
 	// Offer offers the host tool by which tools log to their clients and ask them questions.
 	Offer(ctx context.Context, tool snakepit.HostTool) error
-	// PoolOfSession returns "" if there is no such session, or the caller may not see it.
-	PoolOfSession(ctx context.Context, id string) string
+	// PoolsOfSession returns a record with at least a session's pool and former pools. The record is empty if there is no such
+	// session, or the caller may not see it.
+	PoolsOfSession(ctx context.Context, id string) driver.Session
 	// StartingPools names the pools that have no tools yet. Requests wait for those.
 	StartingPools(ctx context.Context) []string
 }

@@ -69,7 +69,7 @@ func (n *node) begunSession(ctx context.Context, t driver.OfferedTool, name driv
 		return ""
 	}
 	hasRun := end.Reason == "" || end.Ran
-	if !hasRun && n.Host.PoolOfSession(ctx, string(name)) == "" {
+	if !hasRun && n.Host.PoolsOfSession(ctx, string(name)).Pool == "" {
 		return ""
 	}
 	return name

@@ -25,7 +25,7 @@ func (a *api) GetSession(ctx context.Context, req *snakepitv1.GetSessionRequest)
 func sessionDetailsOf(d host.SessionDetails) *snakepitv1.GetSessionResponse {
 	w := &snakepitv1.GetSessionResponse{
 		Status: sessionStatusOf(d.SessionStatus), Affinity: string(d.Affinity), Concurrent: d.Concurrent,
-		Availability: string(d.Availability), TtlUs: micros(d.TTL),
+		Availability: string(d.Availability), TtlUs: micros(d.TTL), FormerPools: d.FormerPools,
 	}
 	if d.Use != nil {
 		w.Use = sessionUseOf(*d.Use)

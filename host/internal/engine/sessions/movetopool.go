@@ -108,7 +108,7 @@ func (m *move) prepareForPool(ctx context.Context, to PoolMove) error {
 	return m.lifecycle.Keep(driver.SavedSession{ID: m.from.ID, Epoch: m.from.Epoch, Saved: d.saved})
 }
 
-// checkPoolMove refuses a session with stored jobs, since a job runs in the pool that had its tool when it was submitted.
+// checkPoolMove refuses a session with stored jobs, since nothing has checked their arguments against the other pool's code.
 func (l *Lifecycle) checkPoolMove(ctx context.Context, record driver.Session, to PoolMove) error {
 	if l.mayHaveJob != nil && l.mayHaveJob(ctx, record.ID) {
 		e := errdefs.New(errdefs.Conflict, "the session stays, since it may have stored jobs that need pool %s", record.Pool)

@@ -566,7 +566,7 @@ class GetSessionRequest(_message.Message):
     def __init__(self, session: _Optional[str] = ...) -> None: ...
 
 class GetSessionResponse(_message.Message):
-    __slots__ = ("status", "use", "affinity", "concurrent", "availability", "ttl_us", "state")
+    __slots__ = ("status", "use", "affinity", "concurrent", "availability", "ttl_us", "state", "former_pools")
     STATUS_FIELD_NUMBER: _ClassVar[int]
     USE_FIELD_NUMBER: _ClassVar[int]
     AFFINITY_FIELD_NUMBER: _ClassVar[int]
@@ -574,6 +574,7 @@ class GetSessionResponse(_message.Message):
     AVAILABILITY_FIELD_NUMBER: _ClassVar[int]
     TTL_US_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
+    FORMER_POOLS_FIELD_NUMBER: _ClassVar[int]
     status: SessionStatus
     use: SessionUse
     affinity: str
@@ -581,7 +582,8 @@ class GetSessionResponse(_message.Message):
     availability: str
     ttl_us: int
     state: _containers.RepeatedCompositeFieldContainer[SessionValue]
-    def __init__(self, status: _Optional[_Union[SessionStatus, _Mapping]] = ..., use: _Optional[_Union[SessionUse, _Mapping]] = ..., affinity: _Optional[str] = ..., concurrent: bool = ..., availability: _Optional[str] = ..., ttl_us: _Optional[int] = ..., state: _Optional[_Iterable[_Union[SessionValue, _Mapping]]] = ...) -> None: ...
+    former_pools: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, status: _Optional[_Union[SessionStatus, _Mapping]] = ..., use: _Optional[_Union[SessionUse, _Mapping]] = ..., affinity: _Optional[str] = ..., concurrent: bool = ..., availability: _Optional[str] = ..., ttl_us: _Optional[int] = ..., state: _Optional[_Iterable[_Union[SessionValue, _Mapping]]] = ..., former_pools: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class SessionUse(_message.Message):
     __slots__ = ("used_at", "expires_at", "running", "waiting")
