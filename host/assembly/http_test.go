@@ -53,6 +53,8 @@ var leastRoles = map[access.Role][]string{
 		"Cluster/Remove", "Cluster/Forget", "Cluster/Transfer", "Cluster/Backup", "Cluster/Restore", "Cluster/ListTokens", "Cluster/RevokeToken",
 		"Cluster/BackupToBucket", "Cluster/Drain",
 		"Access/CreateAccessToken", "Access/RevokeAccessToken", "Access/ImportAccessTokens", "Access/ListAccessTokens", "Access/CreateSignInLink",
+		"Access/RotateAccessToken", "POST /v1/tokens/rotate", "Access/ConfirmAccessTokens", "POST /v1/tokens/confirm",
+		"Access/ListCertificates", "GET /v1/certificates", "Access/RevokeCertificate", "POST /v1/certificates/revoke",
 		"Deploys/Deploy", "Deploys/RollBackDeploy", "Deploys/RemoveDeploy",
 	},
 }

@@ -77,7 +77,9 @@ func (m *poolModel) call(rt *rapid.T) {
 		at.Home = rapid.SampledFrom(append([]*Member{nil}, m.members...)).Draw(rt, "home")
 		at.Strict = rapid.SampledFrom([]driver.Affinity{"", "", driver.AffinityHome, driver.AffinityStrictQueue, driver.AffinityStrictFailFast}).Draw(rt, "strict")
 	}
+	wasFull := m.p.waiting >= m.p.Config().QueueSize
 	g, w, err := m.p.takeOrQueue(at, t)
+	m.collectDisplaced(t, wasFull)
 	if at.Strict == driver.AffinityHome && (at.homeGone() || t.away) {
 		if t.away && !m.ring(t, at) {
 			m.Fatal("it needn't have left its home")
@@ -95,6 +97,18 @@ func (m *poolModel) call(rt *rapid.T) {
 	default:
 		m.refused(err, t, at)
 	}
+}
+
+// collectDisplaced takes out the call that has given way to t. Only a full queue displaces one, and never for its own queue name.
+func (m *poolModel) collectDisplaced(t *Ticket, wasFull bool) {
+	i := slices.IndexFunc(m.waiters, func(w *waiter) bool { return errdefs.ReasonOf(w.err) == errdefs.QueueFull })
+	if i < 0 {
+		return
+	}
+	if w := m.waiters[i]; !wasFull || w.ticket.flow == t.flow || <-w.granted != nil {
+		m.Fatalf("call %s has given way to call %s", w.ticket.call, t.call)
+	}
+	m.waiters = slices.Delete(m.waiters, i, i+1)
 }
 
 // ring reports whether every slot that a call may get is held by a call that waits
