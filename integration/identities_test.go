@@ -28,7 +28,7 @@ import (
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
-// bank is a node of accounts.py with a port for HTTP.
+// bank is a node of bank.py with a port for HTTP.
 type bank struct {
 	*member
 
@@ -38,7 +38,7 @@ type bank struct {
 
 func (p *place) bank(t *testing.T, name string, more []string, join ...*member) bank {
 	t.Helper()
-	m := p.memberOn(t, name, seat{program.FreeAddress(t), name, p.adapter(t, "accounts.py"), append(more, "--set", "http_listen=0")}, join...)
+	m := p.memberOn(t, name, seat{program.FreeAddress(t), name, p.adapter(t, "bank.py"), append(more, "--set", "http_listen=0")}, join...)
 	return bank{m, p.doorsAt(strings.TrimPrefix(decode[struct{ URL string }](t, m.ready).URL, "http://")), filepath.Join(p.dir, name)}
 }
 
@@ -162,7 +162,7 @@ func rightsToSessions() map[string]right {
 func rightsToTheHost() map[string]right {
 	const admins, operators = "socket operator admin", "socket operator admin operate"
 	return map[string]right{
-		"see the pools": {operators + " client read", learns("accounts.py", func(ctx context.Context, c *client.Client, _ string) (any, error) {
+		"see the pools": {operators + " client read", learns("bank.py", func(ctx context.Context, c *client.Client, _ string) (any, error) {
 			return c.Status(ctx)
 		})},
 		"change a pool's size": {operators, succeeds(func(ctx context.Context, c *client.Client, _ string) error {

@@ -1,25 +1,62 @@
-"""Sessions with a note each, and tools for jobs."""
+"""Tools whose results have more fields than their hints declare."""
 
-from snakepit import Context, tool
+import dataclasses
+from collections.abc import Iterator
+
+from pydantic import BaseModel, Field, field_serializer
+from snakepit import tool
+
+
+class User(BaseModel):
+    first_name: str = Field(serialization_alias="firstName")
+
+    @field_serializer("first_name", when_used="json")
+    def capitalized(self, name: str) -> str:
+        return name.title()
+
+
+class StoredUser(User):
+    password_hash: str
+
+
+@dataclasses.dataclass
+class Row:
+    id: int
+
+
+ANN = StoredUser(first_name="ann", password_hash="SECRET")
 
 
 @tool
-def note(ctx: Context, text: str = "") -> str:
-    if text:
-        ctx.session.state["note"] = text
-    return ctx.session.state.get("note", "")
+def user() -> User:
+    return ANN
 
 
 @tool
-def echo(text: str) -> str:
-    return text
+def row() -> Row:
+    return {"id": 1, "password_hash": "SECRET"}
 
 
 @tool
-def cancel(ctx: Context, job: str) -> None:
-    ctx.cancel_job(job)
+async def awaited() -> list[User]:
+    return [ANN]
 
 
 @tool
-def fail() -> None:
-    raise ValueError("the card is 4111")
+def streamed() -> Iterator[User]:
+    yield ANN
+
+
+@tool(cache=4)
+def cached() -> User:
+    return ANN
+
+
+@tool(batch=2)
+def batched(n: list[int]) -> list[User]:
+    return [ANN] * len(n)
+
+
+@tool
+def wrong() -> int:
+    return "abc"

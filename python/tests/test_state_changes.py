@@ -332,7 +332,7 @@ def test_a_container_that_would_lose_its_methods_is_refused(value):
         {(1, 2): [math.nan, np.arange(3), np.float64(1.5)]},
         frozenset({1, "a"}),
     ],
-    ids=repr,
+    ids=["enum", "nested", "frozenset"],
 )
 def test_a_value_that_comes_back_equal_is_stored(value):
     _, stored = run(lambda state: state.set("k", value))
