@@ -32,7 +32,18 @@ type Database struct {
 	schema string // empty for SQLite
 }
 
-func (d *Database) close() error { return errors.Join(d.Reader.Close(), d.Writer.Close()) }
+// close waits for SQLite's connections, since the last one moves the write-ahead log into the file. A connection whose query or
+// transaction was cancelled may outlive sql.DB.Close.
+func (d *Database) close() (err error) {
+	const mostWait, pause = 2 * time.Second, time.Millisecond
+	for _, db := range []*sql.DB{d.Reader, d.Writer} {
+		err = errors.Join(err, db.Close())
+		for end := time.Now().Add(mostWait); !d.IsShared && db.Stats().OpenConnections > 0 && time.Now().Before(end); {
+			time.Sleep(pause)
+		}
+	}
+	return err
+}
 
 // explain gives an error of the database a reason. The host's own errors stay as they are.
 func (d *Database) explain(err error) error {
