@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -24,11 +25,14 @@ const (
 	// maxRemembered is how many ids are known as logged.
 	maxRemembered = 4096
 	maxLogged     = 16 << 10
+	// textsAMinute are logged of one tool. Beyond maxCountedTools, further tools share one such allowance.
+	textsAMinute    = 10
+	maxCountedTools = 32
 
 	idMark  = "internal error "
 	idBytes = 6
 
-	logHint       = "the host's log has the text under this id"
+	logHint       = "`snakepit calls` or the host's log has the text under this id"
 	exceptionHint = logHint + "; to show its callers a text, a tool raises a class of snakepit.errors"
 )
 
@@ -37,9 +41,13 @@ type Log struct {
 	to  hclog.Logger
 	key []byte // keeps a caller from testing guesses of a text against the id of an error that has no call
 
-	mu     sync.Mutex // guards logged
+	mu     sync.Mutex // guards all below
 	logged map[string]bool
+	since  time.Time
+	counts map[toolOfPool]int // the texts that have come since then
 }
+
+type toolOfPool struct{ pool, tool string }
 
 // NewLog returns a Log that writes at the level error.
 func NewLog(to hclog.Logger) *Log {
@@ -127,7 +135,7 @@ func withoutCode(x *errdefs.Exception) *errdefs.Exception {
 	return &public
 }
 
-// write returns the id of a call's text. It logs the text once, however often a caller polls for it.
+// write returns the id of a call's text. It logs the text at most once, however often a caller polls for it, and at a bounded rate.
 func (l *Log) write(where errdefs.Where, text, traceback string) (id string) {
 	if l == nil {
 		l = NewLog(hclog.NewNullLogger())
@@ -142,12 +150,33 @@ func (l *Log) write(where errdefs.Where, text, traceback string) (id string) {
 	if !l.isNew(digest) {
 		return id
 	}
+	count := l.count(toolOfPool{where.Pool, where.Tool})
+	if count > textsAMinute {
+		return id
+	}
 	fields := []any{"id", id, "pool", where.Pool, "tool", where.Tool, "call", where.Call, "error", names.Line(text, maxLogged)}
 	if traceback != "" {
 		fields = append(fields, "traceback", traceback)
 	}
+	if count == textsAMinute {
+		fields = append(fields, "note", "further failures of this tool aren't logged for up to a minute; `snakepit calls` finds them")
+	}
 	l.to.Error("a call has failed, and its caller gets only this id", fields...)
 	return id
+}
+
+// count returns which of a tool's texts in this minute the present one is.
+func (l *Log) count(tool toolOfPool) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Since(l.since) > time.Minute {
+		l.since, l.counts = time.Now(), map[toolOfPool]int{}
+	}
+	if l.counts[tool] == 0 && len(l.counts) >= maxCountedTools {
+		tool = toolOfPool{}
+	}
+	l.counts[tool]++
+	return l.counts[tool]
 }
 
 func (l *Log) isNew(id string) bool {

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -70,6 +72,37 @@ func TestOnlyTheLogHasAnUnexpectedText(t *testing.T) {
 			t.Errorf("the log: %s", lines)
 		}
 	}
+}
+
+func TestFloodOfFailuresIsLoggedAtABoundedRate(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		log, lines := newLog()
+		fail := func(tool string, n int) {
+			e := raised()
+			e.Where = errdefs.Where{Tool: tool, Call: fmt.Sprint(tool, n)}
+			if got := log.Error(e); !strings.HasSuffix(got.Message, conceal.IDOf(e.Where.Call)) {
+				t.Fatalf("the caller gets %q", got.Message)
+			}
+		}
+		wantLogged := func(want int) {
+			t.Helper()
+			if got := strings.Count(lines.String(), "a call has failed"); got != want {
+				t.Errorf("%d failures are logged, want %d", got, want)
+			}
+			lines.Reset()
+		}
+		for n := range 1000 {
+			fail("flooded", n)
+		}
+		fail("rare", 0)
+		wantLogged(11)
+		time.Sleep(2 * time.Minute)
+		for n := range 1000 {
+			fail(fmt.Sprint("tool-", n), 0)
+		}
+		wantLogged(42)
+	})
 }
 
 func TestErrorsForCallersKeepTheirText(t *testing.T) {
