@@ -17,6 +17,9 @@ type Link[T any] struct {
 // Next returns the link behind l, or nil if l is the last link.
 func (l *Link[T]) Next() *Link[T] { return l.next }
 
+// Prev returns the link before l, or nil if l is the first link.
+func (l *Link[T]) Prev() *Link[T] { return l.prev }
+
 // Listed reports whether l is in a list.
 func (l *Link[T]) Listed() bool { return l.in != nil }
 
@@ -52,6 +55,20 @@ func (f *Fifo[T]) PushFront(l *Link[T]) {
 	}
 	f.Head = l
 	f.count++
+}
+
+// InsertAfter puts l behind mark, or before all others if mark is nil. l must not be in a list.
+func (f *Fifo[T]) InsertAfter(l, mark *Link[T]) {
+	switch mark {
+	case nil:
+		f.PushFront(l)
+	case f.Tail:
+		f.Push(l)
+	default:
+		l.in, l.prev, l.next = f, mark, mark.next
+		mark.next.prev, mark.next = l, l
+		f.count++
+	}
 }
 
 // Pop removes and returns the first link. It returns nil if the list is empty.

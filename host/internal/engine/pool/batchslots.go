@@ -3,6 +3,7 @@ package pool
 import (
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/internal/engine/fairqueue"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
 )
@@ -11,6 +12,9 @@ import (
 // same, so neither QueueSize nor QueueTimeout applies to it. But it's parked: it stays in Checkout until its
 // worker can run it, or another worker can and the call takes any worker. A worker that drains, and a host that
 // ends, send their parked calls on. A dead or stuck worker gives them back.
+//
+// Parked calls have left the fair queue, so they take turns by a rule of their own: in each round, a worker gets one call of
+// each queue name.
 
 // toolUse is what a worker with a batch tool knows about one of its tools. The pool's mutex guards it.
 type toolUse struct {
@@ -106,13 +110,39 @@ func (p *Pool) park(w *waiter) {
 	w.number, w.wasParked = p.everParked, true
 	w.sawFree = p.workerForMove() != nil
 	w.parked.Value, w.order.Value = w, w
-	w.given.member.parked.Push(&w.parked)
+	w.round = p.nextRound(w.given.member, w.ticket.flow)
+	insertByRound(&w.given.member.parked, &w.parked)
 	if w.home == nil {
-		p.parkedForAny.Push(&w.order)
+		insertByRound(&p.parkedForAny, &w.order)
 	}
 	if w.isMover {
 		p.movers.Push(&w.mover)
 	}
+}
+
+// nextRound is the first round, after the present one, in which a queue name has no call parked at m.
+func (p *Pool) nextRound(m *Member, flow fairqueue.Flow) uint64 {
+	if m.parked.Head == nil {
+		return p.parkedRound + 1
+	}
+	last := m.parked.Tail
+	for last.Value.ticket.flow != flow && last.Prev() != nil {
+		last = last.Prev()
+	}
+	return last.Value.round + 1
+}
+
+func insertByRound(list *fairqueue.Fifo[*waiter], l *fairqueue.Link[*waiter]) {
+	mark := list.Tail
+	for mark != nil && l.Value.goesBefore(mark.Value) {
+		mark = mark.Prev()
+	}
+	list.InsertAfter(l, mark)
+}
+
+// goesBefore orders parked calls by their rounds, and within a round the oldest first.
+func (w *waiter) goesBefore(other *waiter) bool {
+	return w.round < other.round || (w.round == other.round && w.number < other.number)
 }
 
 // unpark reports whether the waiter was parked.
@@ -132,9 +162,10 @@ func (p *Pool) isParked(w *waiter) bool {
 	return w.parked.Listed()
 }
 
-// sendParked lets the parked calls go that m can run now, the oldest first.
+// sendParked lets the parked calls go that m can run now, in the order of their turns.
 func (p *Pool) sendParked(m *Member, out *replies) {
 	for w := p.nextParked(m); w != nil; w = p.nextParked(m) {
+		p.parkedRound = max(p.parkedRound, w.round)
 		p.unpark(w)
 		p.regrant(w, m, out)
 	}
@@ -162,7 +193,7 @@ func (p *Pool) nextParked(m *Member) *waiter {
 		next = own.Value
 	}
 	other := p.parkedForAny.Head
-	if other == nil || next != nil && next.number <= other.Value.number {
+	if other == nil || next != nil && !other.Value.goesBefore(next) {
 		return next
 	}
 	if m.state == poolstatus.WorkerReady && m.available() && m.takesStrangers() && !m.exclusive && !m.isBlocked() {

@@ -95,6 +95,28 @@ func (a *asked) isOn(t *testing.T, m *Member) *asked {
 	return a
 }
 
+func TestParkedCallsOfOneQueueNameDoNotHoldUpAnother(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		p := newBatchPool(1, batching{slots: 3})
+		m := p.workers[0]
+		var flood []*asked
+		for range 11 {
+			flood = append(flood, p.ask(t, driver.Request{Tool: "plain", Caller: "flood"}, Placement{}))
+		}
+		other := p.ask(t, driver.Request{Tool: "plain", Caller: "other"}, Placement{Home: m, Strict: driver.AffinityHome})
+		for _, running := range flood[:3] {
+			other.isOn(t, nil)
+			p.release(running.isOn(t, m).grant)
+		}
+		flood[5].isOn(t, nil)
+		p.release(other.isOn(t, m).grant)
+		for _, next := range flood[3:] {
+			p.release(next.isOn(t, m).grant)
+		}
+	})
+}
+
 func TestOtherCallsTakeTheFirstWorkerThatIsReallyFree(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

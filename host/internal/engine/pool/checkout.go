@@ -53,6 +53,7 @@ type waiter struct {
 	parked fairqueue.Link[*waiter] // in Member.parked of the worker of given
 
 	wasParked bool
+	round     uint64 // in which a parked call has its turn
 
 	isQueued bool
 	isMover  bool                    // its session may move, so any free worker may take it

@@ -76,7 +76,8 @@ type Pool struct {
 	usage          usage
 	auto           autoPrefetch
 	arrivals       fairqueue.Fifo[*waiter] // calls that wait for any worker, in order of arrival
-	parkedForAny   fairqueue.Fifo[*waiter] // parked calls that take any worker, the oldest first
+	parkedForAny   fairqueue.Fifo[*waiter] // parked calls that take any worker, in the order of their turns
+	parkedRound    uint64                  // the latest round in which a parked call has had its turn
 	everParked     uint64                  // counts the calls that were parked
 	movers         fairqueue.Fifo[*waiter] // calls that wait for their home, and whose sessions may move to a free worker
 	shortWaitOver  sharedTimer
