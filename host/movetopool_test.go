@@ -33,8 +33,8 @@ func (r *rig) wantCallIn(id driver.SessionID, pool string) {
 		if err != nil {
 			r.Fatalf("naming %q: %v", named, err)
 		}
-		if _, err := call.Recv(r.Context()); err != nil || call.Pool() != pool {
-			r.Errorf("naming %q: ran in %s, %v; want %s", named, call.Pool(), err, pool)
+		if _, err := call.Recv(r.Context()); err != nil || call.Place().Pool != pool {
+			r.Errorf("naming %q: ran in %s, %v; want %s", named, call.Place().Pool, err, pool)
 		}
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
 	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
+	"github.com/snakepit-go/snakepit/internal/toolhints"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -159,7 +160,7 @@ func (d *deployedPools) sharedTools(next settings, pool string, tools []driver.T
 // changedTools warns if a pool loses a tool, or gets one that another pool has now.
 func (d *deployedPools) changedTools(r deploy.Release, pool string, tools []driver.Tool) (warnings []string) {
 	now := d.reloader.engine.Tools("")
-	var lost, taken []string
+	var lost, taken, doubled []string
 	for _, t := range now {
 		willHave := slices.ContainsFunc(tools, func(next driver.Tool) bool { return next.Name == t.Name })
 		has := slices.ContainsFunc(now, func(own driver.OfferedTool) bool { return own.Name == t.Name && own.Pool == pool })
@@ -169,6 +170,9 @@ func (d *deployedPools) changedTools(r deploy.Release, pool string, tools []driv
 			lost = append(lost, t.Name)
 		case willHave && !has && isDeployed:
 			taken = append(taken, t.Name)
+			if hasSchedule(t.Tool) && slices.ContainsFunc(tools, func(next driver.Tool) bool { return next.Name == t.Name && hasSchedule(next) }) {
+				doubled = append(doubled, t.Name)
+			}
 		}
 	}
 	if len(lost) > 0 {
@@ -177,7 +181,15 @@ func (d *deployedPools) changedTools(r deploy.Release, pool string, tools []driv
 	if len(taken) > 0 {
 		warnings = append(warnings, fmt.Sprintf("pool %s gets tools of another pool; while both have them, calls must name a pool: %s", pool, names.Cut(strings.Join(taken, ", "))))
 	}
+	if len(doubled) > 0 {
+		warnings = append(warnings, fmt.Sprintf("pool %s declares schedules that another pool has too, and each pool runs its own: %s", pool, names.Cut(strings.Join(doubled, ", "))))
+	}
 	return warnings
+}
+
+func hasSchedule(t driver.Tool) bool {
+	hints := toolhints.Of(t)
+	return hints.Cron != "" || hints.Every != 0
 }
 
 // Switch implements deploy.Pools. New pools come before the code that may call them. Without new pools,
