@@ -1,6 +1,7 @@
 package host_test
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -33,8 +34,8 @@ func (r *rig) wantCallIn(id driver.SessionID, pool string) {
 		if err != nil {
 			r.Fatalf("naming %q: %v", named, err)
 		}
-		if _, err := call.Recv(r.Context()); err != nil || call.Place().Pool != pool {
-			r.Errorf("naming %q: ran in %s, %v; want %s", named, call.Place().Pool, err, pool)
+		if _, err := call.Recv(r.Context()); err != nil || !strings.HasPrefix(string(call.Worker()), pool+"-") {
+			r.Errorf("naming %q: ran in %s, %v; want %s", named, call.Worker(), err, pool)
 		}
 	}
 }
