@@ -381,15 +381,25 @@ func TestClientWhoseAuthorityHasGoneLosesItsConnectionAndLearnsWhy(t *testing.T)
 
 func TestTokensOfARestoredBackupAreSuspendedUntilTheyAreConfirmed(t *testing.T) {
 	t.Parallel()
+	for name, into := range map[string]string{"into an empty directory": "n2", "into the node's own directory": "n1"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			wantSuspendedAfterRestore(t, into)
+		})
+	}
+}
+
+func wantSuspendedAfterRestore(t *testing.T, into string) {
+	t.Helper()
 	p := newPlace(t)
 	b, backup := p.bank(t, "n1", nil), filepath.Join(p.dir, "backup")
 	shop, stolen := b.must(t, "token", "create", "shop"), b.must(t, "token", "create", "stolen")
 	b.must(t, "cluster", "backup", backup)
 	b.stop(t, syscall.SIGTERM)
-	if o := p.run(t, "cluster", "restore", backup, "--data-dir", filepath.Join(p.dir, "n2")); !strings.Contains(o.stderr, "token confirm") {
+	if o := p.run(t, "cluster", "restore", backup, "--data-dir", filepath.Join(p.dir, into)); !strings.Contains(o.stderr, "token confirm") {
 		t.Errorf("the restore: %+v", o)
 	}
-	b = p.bank(t, "n2", nil)
+	b = p.bank(t, into, nil)
 	eventually(t, "the status tells of the tokens", func() bool {
 		return strings.Contains(p.run(t, "status", "--data-dir", b.data).stdout, "2 tokens of a restored backup")
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/bucket"
 	"github.com/snakepit-go/snakepit/internal/checkpoint"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
+	"github.com/snakepit-go/snakepit/internal/tokens"
 )
 
 // RegistryReport describes what [Restore] or [Recover] did to a data directory's
@@ -64,6 +65,9 @@ func Restore(dataDir string, backup io.Reader, past uint64) (RegistryReport, err
 		store := memorystore.New(memorystore.Config{Dir: next.Memory, Registry: checkpoint.NewLocal(0).Memories()})
 		made, err = cluster.RestoreWith(old.Registry, next.Registry, backup, past, store)
 		if err != nil {
+			return err
+		}
+		if err := tokens.DataDir(dataDir).Suspend(); err != nil {
 			return err
 		}
 		return keptresults.RemoveJournal(filepath.Join(dataDir, resultsFolder))

@@ -197,7 +197,7 @@ func (s *Set) publish(ctx context.Context, files []access.Token) error {
 		return err
 	}
 	for _, t := range files {
-		if !known.isTied(t) {
+		if !known.isTied(t) || known.isDoubted(t) {
 			continue
 		}
 		if err := s.publishFile(ctx, t, known); err != nil {

@@ -118,6 +118,7 @@ func (s *Set) readTables() {
 			next.Names[r.Key] = true
 		}
 		next.revoke(ended)
+		maps.DeleteFunc(next.Doubted, func(token id, _ string) bool { return next.isRevoked(token) })
 		maps.DeleteFunc(next.Revoked, func(token id, expires time.Time) bool {
 			_, isReplaced := next.successor(token)
 			return isReplaced || isObsolete(expires)

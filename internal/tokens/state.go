@@ -82,6 +82,8 @@ type state struct {
 
 	Names     map[string]bool  `json:"names"`               // all that a token has had
 	Suspended map[string]entry `json:"suspended,omitempty"` // the tokens of a restored backup, by name
+	// Doubted has the names of the tokens whose files were here at a restore. They are suspended too.
+	Doubted map[id]string `json:"doubted,omitempty"`
 
 	dir DataDir
 }
@@ -89,10 +91,12 @@ type state struct {
 func (s *state) clone() *state {
 	next := &state{
 		IsNode: s.IsNode, Shared: map[string]entry{}, Tied: map[string]entry{}, Revoked: revocations{},
-		Ended: map[string]moment{}, Dated: map[id]moment{}, Names: map[string]bool{}, Suspended: map[string]entry{}, dir: s.dir,
+		Ended: map[string]moment{}, Dated: map[id]moment{}, Names: map[string]bool{}, Suspended: map[string]entry{},
+		Doubted: map[id]string{}, dir: s.dir,
 	}
 	maps.Copy(next.Names, s.Names)
 	maps.Copy(next.Suspended, s.Suspended)
+	maps.Copy(next.Doubted, s.Doubted)
 	maps.Copy(next.Ended, s.Ended)
 	maps.Copy(next.Dated, s.Dated)
 	maps.Copy(next.Shared, s.Shared)
@@ -138,13 +142,14 @@ func (s *state) revoke(more revocations) {
 // over a copy of its file. A tied token counts only with its file.
 func (s *state) list(files []access.Token) []Listed {
 	all := map[id]Listed{}
-	for _, e := range s.Suspended { // A file of this node wins, since it's newer than the backup.
+	for _, e := range s.Suspended { // A file of this node wins.
 		e.Token.Suspended = true
 		all[e.ID] = Listed{Token: e.Token, Shared: true}
 	}
 	for _, t := range files {
 		if !s.refuses(t) {
 			key := idOf(t)
+			t.Suspended = s.isDoubted(t)
 			all[key] = Listed{Token: t, Shared: s.Shared[t.Name].ID == key}
 		}
 	}

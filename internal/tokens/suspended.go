@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/names"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -16,8 +17,7 @@ func (s *Set) Confirm(ctx context.Context, all []string) error {
 	s.readTables()
 	known := s.state.Load()
 	for _, name := range all {
-		_, isSuspended := known.Suspended[name]
-		if _, isShared := known.Shared[name]; !isSuspended && !isShared {
+		if _, isShared := known.Shared[name]; !isShared && !slices.Contains(known.suspendedNames(), name) {
 			e := errdefs.New(errdefs.InvalidArguments, "no token %q is suspended; none was confirmed", names.Cut(name))
 			e.Hint = "`snakepit token list` shows the tokens"
 			return e
@@ -25,13 +25,40 @@ func (s *Set) Confirm(ctx context.Context, all []string) error {
 	}
 	defer s.spread(ctx)
 	for _, name := range all {
-		if e, isSuspended := known.Suspended[name]; isSuspended {
+		e, isInBackup := known.Suspended[name]
+		tied, isTied := known.Tied[name]
+		if isReplaced := isTied && tied.ID != e.ID; isInBackup && !isReplaced {
 			if err := s.tables.share(ctx, e, known); err != nil {
 				return err
 			}
 		}
+		s.update(func(next *state) { maps.DeleteFunc(next.Doubted, func(_ id, n string) bool { return n == name }) })
 	}
 	return nil
+}
+
+// Suspend suspends the tokens that a stopped node knows, before a restore. Other nodes may have revoked them since it last ran.
+// A single host knows all revocations, and keeps its tokens.
+func (d DataDir) Suspend() error {
+	s, _ := d.load() // A damaged file has no tokens.
+	if !s.IsNode {
+		return nil
+	}
+	files, _ := access.List(d.Folder()) // A wrong file gives no rights.
+	for _, t := range files {
+		s.Doubted[idOf(t)] = t.Name
+	}
+	clear(s.Shared)
+	return d.save(s)
+}
+
+func (s *state) isDoubted(t access.Token) bool { return s.Doubted[idOf(t)] != "" }
+
+// suspendedNames is sorted.
+func (s *state) suspendedNames() []string {
+	all := slices.AppendSeq(slices.Collect(maps.Keys(s.Suspended)), maps.Values(s.Doubted))
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // Confirm implements [Admin], and always fails.
@@ -43,6 +70,7 @@ func (s *state) dropSettled() {
 		_, isShared := s.Shared[name]
 		return isShared
 	})
+	maps.DeleteFunc(s.Doubted, func(token id, name string) bool { return s.Shared[name].ID == token })
 }
 
 // sweepSuspended deletes the records of the suspended tokens that are confirmed or revoked.
@@ -59,9 +87,10 @@ func (t tables) sweepSuspended(ctx context.Context, s *state) error {
 }
 
 func (s *state) suspensionWarnings() []string {
-	if len(s.Suspended) == 0 {
+	all := s.suspendedNames()
+	if len(all) == 0 {
 		return nil
 	}
 	const text = "%d tokens of a restored backup, such as %s, are suspended, since their later revocations are lost: check `snakepit token list`, and run `snakepit token confirm`"
-	return []string{fmt.Sprintf(text, len(s.Suspended), slices.Min(slices.Collect(maps.Keys(s.Suspended))))}
+	return []string{fmt.Sprintf(text, len(all), all[0])}
 }

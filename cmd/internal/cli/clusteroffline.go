@@ -30,8 +30,8 @@ From s3://BUCKET/PREFIX the command takes the newest backup that has its code an
 whose checkpoint that backup lacks gets its memory from the newest backup that has it, and the command
 names it. The command reaches the store by the AWS_ variables of its own environment.
 
-The backup has the cluster's access tokens. In an empty data directory, those that were revoked after
-the backup are valid again, so check snakepit token list.
+The backup has the cluster's access tokens, but not their later revocations. So those tokens, and the
+ones that a node's directory already has, are suspended until snakepit token confirm.
 
 New fencing tokens are greater than those in the backup. Each restore or recovery starts a new
 generation of tokens, which snakepit cluster status shows. If one took place after the backup was
