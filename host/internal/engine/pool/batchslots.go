@@ -110,7 +110,7 @@ func (p *Pool) park(w *waiter) {
 	w.number, w.wasParked = p.everParked, true
 	w.sawFree = p.workerForMove() != nil
 	w.parked.Value, w.order.Value = w, w
-	w.round = p.nextRound(w.given.member, w.ticket.flow)
+	w.round, w.isFirst = p.nextRound(w.given.member, w.ticket.flow)
 	insertByRound(&w.given.member.parked, &w.parked)
 	if w.home == nil {
 		insertByRound(&p.parkedForAny, &w.order)
@@ -121,15 +121,16 @@ func (p *Pool) park(w *waiter) {
 }
 
 // nextRound is the first round, after the present one, in which a queue name has no call parked at m.
-func (p *Pool) nextRound(m *Member, flow fairqueue.Flow) uint64 {
+func (p *Pool) nextRound(m *Member, flow fairqueue.Flow) (round uint64, isFirst bool) {
 	if m.parked.Head == nil {
-		return p.parkedRound + 1
+		m.parkedRound = p.parkedRound
 	}
-	last := m.parked.Tail
-	for last.Value.ticket.flow != flow && last.Prev() != nil {
-		last = last.Prev()
+	for l := m.parked.Tail; l != nil; l = l.Prev() {
+		if l.Value.ticket.flow == flow {
+			return l.Value.round + 1, false
+		}
 	}
-	return last.Value.round + 1
+	return m.parkedRound + 1, true
 }
 
 func insertByRound(list *fairqueue.Fifo[*waiter], l *fairqueue.Link[*waiter]) {
@@ -140,9 +141,16 @@ func insertByRound(list *fairqueue.Fifo[*waiter], l *fairqueue.Link[*waiter]) {
 	list.InsertAfter(l, mark)
 }
 
-// goesBefore orders parked calls by their rounds, and within a round the oldest first.
+// goesBefore orders parked calls by their rounds. Within a round, calls that have waited behind no call of their own queue name go
+// first, and otherwise the oldest.
 func (w *waiter) goesBefore(other *waiter) bool {
-	return w.round < other.round || (w.round == other.round && w.number < other.number)
+	switch {
+	case w.round != other.round:
+		return w.round < other.round
+	case w.isFirst != other.isFirst:
+		return w.isFirst
+	}
+	return w.number < other.number
 }
 
 // unpark reports whether the waiter was parked.
@@ -165,7 +173,7 @@ func (p *Pool) isParked(w *waiter) bool {
 // sendParked lets the parked calls go that m can run now, in the order of their turns.
 func (p *Pool) sendParked(m *Member, out *replies) {
 	for w := p.nextParked(m); w != nil; w = p.nextParked(m) {
-		p.parkedRound = max(p.parkedRound, w.round)
+		p.parkedRound, w.given.member.parkedRound = max(p.parkedRound, w.round), w.round
 		p.unpark(w)
 		p.regrant(w, m, out)
 	}

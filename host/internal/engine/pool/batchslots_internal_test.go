@@ -105,13 +105,13 @@ func TestParkedCallsOfOneQueueNameDoNotHoldUpAnother(t *testing.T) {
 			flood = append(flood, p.ask(t, driver.Request{Tool: "plain", Caller: "flood"}, Placement{}))
 		}
 		other := p.ask(t, driver.Request{Tool: "plain", Caller: "other"}, Placement{Home: m, Strict: driver.AffinityHome})
-		for _, running := range flood[:3] {
+		for _, running := range flood[:2] {
 			other.isOn(t, nil)
 			p.release(running.isOn(t, m).grant)
 		}
-		flood[5].isOn(t, nil)
+		flood[4].isOn(t, nil)
 		p.release(other.isOn(t, m).grant)
-		for _, next := range flood[3:] {
+		for _, next := range flood[2:] {
 			p.release(next.isOn(t, m).grant)
 		}
 	})

@@ -54,6 +54,7 @@ type waiter struct {
 
 	wasParked bool
 	round     uint64 // in which a parked call has its turn
+	isFirst   bool   // its queue name had no other call parked at its worker
 
 	isQueued bool
 	isMover  bool                    // its session may move, so any free worker may take it

@@ -56,11 +56,12 @@ type Member struct {
 	free       fairqueue.Link[*Member] // in Pool.idle, partly, occupied or full
 	runs       stats.Runs
 
-	uses      map[string]*toolUse     // by tool; nil: it names no batch tool, and the next three are zero
-	overtaken uint64                  // the parked calls up to this number have seen a job or a hook go to the worker before them
-	batched   int                     // calls of batch tools
-	unbatched int                     // other calls in the worker that may be long
-	parked    fairqueue.Fifo[*waiter] // busy calls that are still in Checkout
+	uses        map[string]*toolUse     // by tool; nil: it names no batch tool, and the next three are zero
+	parkedRound uint64                  // the round of the last of its parked calls that has had its turn
+	overtaken   uint64                  // the parked calls up to this number have seen a job or a hook go to the worker before them
+	batched     int                     // calls of batch tools
+	unbatched   int                     // other calls in the worker that may be long
+	parked      fairqueue.Fifo[*waiter] // busy calls that are still in Checkout
 
 	id              driver.WorkerID
 	pool            *Pool
