@@ -140,12 +140,12 @@ func TestOnlyOperatorsAndTheLogGetAnUnexpectedExceptionsText(t *testing.T) {
 	}
 	d.want(t, ops, "POST /v1/tools/export", "", "500…"+kept)
 	d.want(t, ops, "GET /v1/jobs", "", "200…"+kept)
-	s.stop(t, syscall.SIGTERM)
-	entries := strings.Split(s.stderr.String(), "[ERROR]")
 	for _, id := range ids {
-		if !containsBoth(entries, id, kept) {
-			t.Fatalf("the log lacks the text under %s:\n%s", id, s.stderr)
-		}
+		d.want(t, ops, "GET /v1/activity/calls?id="+id, "", "200…"+kept)
+	}
+	s.stop(t, syscall.SIGTERM)
+	if !containsBoth(strings.Split(s.stderr.String(), "[ERROR]"), ids[0], kept) {
+		t.Fatalf("the log lacks the text under %s:\n%s", ids[0], s.stderr)
 	}
 }
 

@@ -147,11 +147,8 @@ func (l *Log) write(where errdefs.Where, text, traceback string) (id string) {
 	if where.Call != "" {
 		id = IDOf(where.Call)
 	}
-	if !l.isNew(digest) {
-		return id
-	}
-	count := l.count(toolOfPool{where.Pool, where.Tool})
-	if count > textsAMinute {
+	count := l.admit(digest, toolOfPool{where.Pool, where.Tool})
+	if count == 0 {
 		return id
 	}
 	fields := []any{"id", id, "pool", where.Pool, "tool", where.Tool, "call", where.Call, "error", names.Line(text, maxLogged)}
@@ -165,8 +162,8 @@ func (l *Log) write(where errdefs.Where, text, traceback string) (id string) {
 	return id
 }
 
-// count returns which of a tool's texts in this minute the present one is.
-func (l *Log) count(tool toolOfPool) int {
+// admit returns which of a tool's texts in this minute a text is, or zero if the text isn't to be logged.
+func (l *Log) admit(digest string, tool toolOfPool) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if time.Since(l.since) > time.Minute {
@@ -175,19 +172,13 @@ func (l *Log) count(tool toolOfPool) int {
 	if l.counts[tool] == 0 && len(l.counts) >= maxCountedTools {
 		tool = toolOfPool{}
 	}
-	l.counts[tool]++
-	return l.counts[tool]
-}
-
-func (l *Log) isNew(id string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.logged[id] {
-		return false
+	if l.logged[digest] || l.counts[tool] >= textsAMinute {
+		return 0
 	}
 	if len(l.logged) >= maxRemembered {
 		clear(l.logged)
 	}
-	l.logged[id] = true
-	return true
+	l.logged[digest] = true
+	l.counts[tool]++
+	return l.counts[tool]
 }
