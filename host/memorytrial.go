@@ -50,7 +50,8 @@ func (t *memoryTrial) offer(ctx context.Context) {
 		}
 		t.stop(ctx)
 	}
-	if t.worker == nil || t.isBroken || !t.host.life.Background(linger) {
+	isSpent := t.isBroken || t.pool.Config().Settings.PerSession // There, no two sessions may share a process.
+	if t.worker == nil || isSpent || !t.host.life.Background(linger) {
 		t.stop(ctx)
 	}
 }

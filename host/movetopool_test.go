@@ -97,7 +97,8 @@ func TestSessionOfARemovedPoolMovesToAnother(t *testing.T) {
 			r.Fatal(err)
 		}
 		r.mustMoveToPool("a", "ml", "canary")
-		r.wantCallIn("a", "ml")
+		r.must(driver.Request{Tool: "echo", Session: "a", Pool: "ml"})
+		r.fails(driver.Request{Tool: "echo", Session: "a", Pool: "canary"}, errdefs.PoolNotFound)
 		r.wantStateOf("a", map[string]string{"before": "a"})
 	})
 }

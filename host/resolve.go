@@ -41,7 +41,7 @@ type target struct {
 // because a choice made here would change with the order in which the pools start.
 func (s *resolver) resolve(ctx context.Context, r driver.Request) (target, error) {
 	if r.Pool != "" {
-		return s.inNamedPool(ctx, s.poolMeant(ctx, r), r.Tool)
+		return s.asNamed(ctx, r)
 	}
 	if t := s.hostTool(ctx, r); t != nil {
 		return target{tool: &t.Tool, host: t}, nil
@@ -56,6 +56,19 @@ func (s *resolver) resolve(ctx context.Context, r driver.Request) (target, error
 		return s.inPool(ctx, p, r.Tool)
 	}
 	return s.inAnyPool(ctx, r.Tool)
+}
+
+// asNamed finds a request's tool in the pool that it names, and then follows a session that has moved from there. So a token that
+// is narrowed to a pool reaches only tools with the names of that pool's tools.
+func (s *resolver) asNamed(ctx context.Context, r driver.Request) (target, error) {
+	t, err := s.inNamedPool(ctx, r.Pool, r.Tool)
+	if err != nil {
+		return target{}, err
+	}
+	if meant := s.poolMeant(ctx, r); meant != r.Pool {
+		return s.inNamedPool(ctx, meant, r.Tool)
+	}
+	return t, nil
 }
 
 // poolMeant is the pool that a request names, unless its session has moved from that pool to another.

@@ -130,7 +130,8 @@ func TestPageMovesASessionToAnotherPool(t *testing.T) {
 	p.write(t, "pools.yaml", fmt.Sprintf("pool_size: 1\npools: {stable: {adapter: %q}, canary: {adapter: %[1]q}}", p.adapter(t, "shapes.py")))
 	p.servePools(t, append(knobs(), "-c", filepath.Join(p.dir, "pools.yaml"), "--data-dir", data)...)
 	p.must(t, "call", "visit", "--pool", "stable", "--session", "ann", "--data-dir", data)
-	p.foreign(t).exec(t, "node", "browser_pools.mjs", chromium, p.signInLink(t, "--data-dir", data))
+	token := strings.TrimSpace(p.must(t, "token", "create", "ops", "--role", "operate", "--pool", "stable,canary", "--data-dir", data))
+	p.foreign(t, "TOKEN="+token).exec(t, "node", "browser_pools.mjs", chromium, p.signInLink(t, "--data-dir", data))
 }
 
 func TestPageInABrowser(t *testing.T) {

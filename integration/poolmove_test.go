@@ -51,6 +51,12 @@ $ snakepit sessions move ann --pool canary 2>&1 | grep -c "pool canary can't loa
 1
 $ snakepit call visit --session ann --pool stable
 2 xx
+$ snakepit submit visit --session f --pool stable --id once > /dev/null; snakepit result once
+1 x
+$ snakepit sessions move f --pool canary > /dev/null
+$ snakepit submit visit --session f --pool stable --id once > /dev/null; snakepit result once
+1 x
+$ snakepit sessions close f > /dev/null
 $ AUTH="Authorization: Bearer $(snakepit token create ops --role operate 2> /dev/null)"
 $ curl -s -H "$AUTH" --json '{"pool": "canary"}' localhost:9568/v1/sessions/bob/pool | grep -c stable
 1
@@ -70,7 +76,7 @@ $ snakepit deploy --rollback > back.log 2>&1; grep -o -m1 'sessions move --from-
 sessions move --from-pool canary --pool OTHER
 $ snakepit sessions move --from-pool canary --pool stable
 moved session=bob from=canary to=stable
-$ snakepit call visit --session bob --pool canary
+$ snakepit call visit --session bob
 4 xxxx
 $ kill $(jobs -p); wait
 '''

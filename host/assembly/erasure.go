@@ -89,16 +89,7 @@ func (h *Host) EraseSessions(ctx context.Context, ids ...string) (away []string,
 	if err != nil {
 		return nil, err
 	}
-	return h.eraser.Erase(ctx, prefixOf(access.Of(ctx)), sessions)
-}
-
-// prefixOf returns the text that begins the ids of a token's sessions. It's empty for a caller that reaches all sessions.
-func prefixOf(p *access.Principal) string {
-	if !p.IsBearer() {
-		return ""
-	}
-	const anyID = "x"
-	return strings.TrimSuffix(p.Own(anyID), anyID)
+	return h.eraser.Erase(ctx, access.Of(ctx).Prefix(), sessions)
 }
 
 func (h *Host) refuseErasure() error {

@@ -37,7 +37,7 @@ def lookup(early: bool) -> int:
 
 @tool
 def reject(ctx: Context, tag: str) -> None:
-    print("printed by", ctx.caller.name, tag)  # noqa: T201  the page shows it
+    print("printed by", ctx.caller.name, tag)
     raise errors.InvalidArgumentsError("row " * 320 + "the cause")
 
 

@@ -6,6 +6,7 @@ import (
 	"math"
 	"path"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -257,6 +258,12 @@ func (p *Principal) Own(id string) string {
 		return id
 	}
 	return p.Name + "/" + id
+}
+
+// Prefix is what [Principal.Own] puts before an id.
+func (p *Principal) Prefix() string {
+	const anyID = "x"
+	return strings.TrimSuffix(p.Own(anyID), anyID)
 }
 
 // Admit refuses a call that the principal may not make. Otherwise it rewrites a bearer's request, so that it

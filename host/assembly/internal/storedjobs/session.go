@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/snakepit-go/snakepit/host/internal/engine/callids"
 	"github.com/snakepit-go/snakepit/host/internal/engine/jobs"
 	"github.com/snakepit-go/snakepit/host/internal/engine/sessions"
 	"github.com/snakepit-go/snakepit/internal/driver"
@@ -112,6 +113,20 @@ func (l *Layer) noteSessionLeft(ctx context.Context, n *jobstore.New) {
 	d, err := l.cfg.Engine.SessionDetails(ctx, driver.SessionID(n.Plan.Session))
 	if err == nil && !d.ExpiresAt.IsZero() { // A session in a call has its whole TTL.
 		n.SessionLeft = max(time.Until(d.ExpiresAt), 0)
+	}
+}
+
+// repeatAcrossMove gives a job the digest of the stored job with its id, if the two differ only by a move of their session to
+// another pool.
+func (l *Layer) repeatAcrossMove(ctx context.Context, n *jobstore.New, call driver.Request) {
+	store := l.store.Load()
+	record, err := l.lookups.Session(ctx, call.Session)
+	if store == nil || err != nil || len(record.FormerPools) == 0 || n.Plan.Replace {
+		return
+	}
+	stored, err := (*store).Get(ctx, n.ID)
+	if call.Pool = stored.Pool; err == nil && callids.Digest(call) == stored.Digest {
+		n.Digest = stored.Digest
 	}
 }
 

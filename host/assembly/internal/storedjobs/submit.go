@@ -115,6 +115,7 @@ func (l *Layer) check(ctx context.Context, r request) (n jobstore.New, err error
 		}
 		if r.Op != jobwire.Prepare { // A session's expiry depends on its jobs, so this may ask the database.
 			l.noteSessionLeft(ctx, &n)
+			l.repeatAcrossMove(ctx, &n, call.request())
 		}
 	}
 	n.Call = call.encode()

@@ -73,7 +73,11 @@ func (c *toolCall) runUnlessJob(ctx context.Context) error {
 		return c.run(ctx)
 	}
 	session := driver.SessionID(access.Of(ctx).Own(string(c.Session)))
-	if job.Digest != callids.Digest(driver.Request{Tool: c.Tool, Pool: cmp.Or(c.Pool, job.Pool), Session: session, Payload: c.Payload}) {
+	pool := cmp.Or(c.Pool, job.Pool)
+	if session != "" { // The session decides the pool, and may have moved.
+		pool = job.Pool
+	}
+	if job.Digest != callids.Digest(driver.Request{Tool: c.Tool, Pool: pool, Session: session, Payload: c.Payload}) {
 		e := errdefs.New(errdefs.Conflict, "a job with another tool, pool, session or arguments has this key")
 		e.Hint = "to repeat that request, send what it sent; give any other call a key of its own"
 		return e

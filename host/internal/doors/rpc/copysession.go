@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"slices"
 
 	"github.com/snakepit-go/snakepit/host/internal/engine/sessions"
 	"github.com/snakepit-go/snakepit/internal/access"
@@ -17,7 +18,7 @@ func (a *api) CopySession(ctx context.Context, req *snakepitv1.CopySessionReques
 	if err := p.CheckReach(string(from), string(to)); err != nil {
 		return nil, err
 	}
-	if err := a.checkPoolOfSession(ctx, p, from); err != nil {
+	if err := a.checkPoolOfSession(ctx, p, from, driver.Session.AnswersTo); err != nil {
 		return nil, err
 	}
 	if string(to) != req.GetTo() {
@@ -31,14 +32,15 @@ func (a *api) CopySession(ctx context.Context, req *snakepitv1.CopySessionReques
 
 // checkPoolOfSession refuses a session that is beyond the principal's pools. A token that reuses a revoked
 // token's name may have inherited such a session.
-func (a *api) checkPoolOfSession(ctx context.Context, p *access.Principal, id driver.SessionID) error {
+func (a *api) checkPoolOfSession(ctx context.Context, p *access.Principal, id driver.SessionID, isOf func(driver.Session, string) bool) error {
 	if p.HasPool("") {
 		return nil
 	}
 	if _, err := a.engine.SessionOwner(ctx, id); err != nil { // It waits until this node knows all sessions.
 		return err
 	}
-	if !p.HasPool(a.poolOf(ctx, Target{Session: string(id)})) {
+	s, _ := a.engine.SessionDetails(ctx, id) // An unknown session is in no pool.
+	if !slices.ContainsFunc(p.Pools, func(pool string) bool { return isOf(s.Session, pool) }) {
 		return errdefs.New(errdefs.PermissionDenied, "token %s is narrowed to other pools", p.Name)
 	}
 	return nil

@@ -16,7 +16,7 @@ func (a *api) MoveSessionToPool(ctx context.Context, req *snakepitv1.MoveSession
 	if !p.HasPool(req.GetPool()) {
 		return nil, errdefs.New(errdefs.PermissionDenied, "token %s may not use pool %q", p.Name, names.Cut(req.GetPool()))
 	}
-	if err := a.checkPoolOfSession(ctx, p, id); err != nil {
+	if err := a.checkPoolOfSession(ctx, p, id, func(s driver.Session, pool string) bool { return s.Pool == pool }); err != nil {
 		return nil, err
 	}
 	from, err := a.engine.MoveSessionToPool(ctx, id, req.GetPool())

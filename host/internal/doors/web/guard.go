@@ -32,9 +32,14 @@ func (s *Server) Routes() []Route {
 }
 
 func whoami(w http.ResponseWriter, r *http.Request) error {
-	t := access.Of(r.Context()).Token
+	p := access.Of(r.Context())
+	t := p.Token
 	t.Hash = ""
-	return WriteJSON(w, t)
+	return WriteJSON(w, struct {
+		access.Token
+
+		Prefix string `json:"prefix,omitempty"`
+	}{t, p.Prefix()})
 }
 
 // guard returns the handler that checks each request before its route gets it.

@@ -123,7 +123,8 @@ const memoryColumns = (members) => ({
 /** @param {boolean} operates */
 export async function sessions(operates) {
   if (sessionQuery.search !== currentSearch()) sessionQuery = { search: currentSearch(), ends: [] };
-  const [list, { nodes: members }, { workers }, { pools }] = await Promise.all([sessionPage(sessionQuery), ...["/v1/nodes", "/v1/activity/workers", "/v1/status"].map(get)]);
+  const [list, { nodes: members }, { workers }, { pools }, { prefix = "" }] =
+    await Promise.all([sessionPage(sessionQuery), ...["/v1/nodes", "/v1/activity/workers", "/v1/status", "/v1/whoami"].map(get)]);
   const live = new Set(workers.map((w) => w.id)); // a session's record names its last worker, also after that worker has ended
   return [h("h1", {}, "Sessions"), card(`${count(list.total)} ${list.search ? "found" : "open"}`, sessionControls(list), table(list.sessions, {
     Session: (s) => s.id,
@@ -134,7 +135,7 @@ export async function sessions(operates) {
     "Last used": (s) => (s.used_at ? `${span(Math.max(1, Math.round((Date.now() - Date.parse(s.used_at)) / 1000)))} ago` : "–"),
     Size: (s) => bytes(Number(s.state_bytes ?? 0) + Number(s.memory?.size ?? 0)),
     ...(list.sessions.some((s) => s.memory) && memoryColumns(members)),
-    Actions: operates && ((s) => sessionActions(s, members, pools)),
+    Actions: operates && ((s) => sessionActions(s, members, pools, prefix)),
   }, list.search ? "Nothing fits the search." : "A call that names a session opens it."))];
 }
 
