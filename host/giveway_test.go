@@ -16,6 +16,7 @@ import (
 )
 
 func TestLargestQueueNameGivesWayInAFullQueue(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		flood, other driver.Request
 		want         []string // the calls that fail

@@ -20,17 +20,19 @@ func withCanary(c *host.Config, l *drivertest.Launcher) {
 	c.Pools = append(c.Pools, canary)
 }
 
-func (r *rig) mustMoveToPool(id driver.SessionID, to, wantFrom string) {
+// mustMoveToPool moves the session a.
+func (r *rig) mustMoveToPool(to, wantFrom string) {
 	r.Helper()
-	if from, err := r.MoveSessionToPool(r.Context(), id, to); err != nil || from != wantFrom {
+	if from, err := r.MoveSessionToPool(r.Context(), "a", to); err != nil || from != wantFrom {
 		r.Errorf("to %s: from %q, %v; want from %s", to, from, err, wantFrom)
 	}
 }
 
-func (r *rig) wantCallIn(id driver.SessionID, pool string) {
+// wantCallIn calls the session a, by each name of a pool and by none.
+func (r *rig) wantCallIn(pool string) {
 	r.Helper()
 	for _, named := range []string{"", "ml", "canary"} {
-		call, err := r.Open(r.Context(), driver.Request{Tool: "echo", Session: id, Pool: named})
+		call, err := r.Open(r.Context(), driver.Request{Tool: "echo", Session: "a", Pool: named})
 		if err != nil {
 			r.Fatalf("naming %q: %v", named, err)
 		}
@@ -46,12 +48,12 @@ func TestSessionGoesToAnotherPoolAndBackWithItsState(t *testing.T) {
 		first.Pool = "ml"
 		r.must(first)
 		r.fails(driver.Request{Tool: "echo", Session: "a", Pool: "canary"}, errdefs.InvalidArguments)
-		r.mustMoveToPool("a", "canary", "ml")
-		r.mustMoveToPool("a", "canary", "canary")
-		r.wantCallIn("a", "canary")
+		r.mustMoveToPool("canary", "ml")
+		r.mustMoveToPool("canary", "canary")
+		r.wantCallIn("canary")
 		r.must(r.setting("set", "a", "there"))
-		r.mustMoveToPool("a", "ml", "canary")
-		r.wantCallIn("a", "ml")
+		r.mustMoveToPool("ml", "canary")
+		r.wantCallIn("ml")
 		r.wantStateOf("a", map[string]string{"before": "a", "there": "a"})
 
 		_, err := r.MoveSessionToPool(r.Context(), "a", "missing")
@@ -78,7 +80,7 @@ func TestCallsThatWaitBehindAMoveFollowTheirSessionToItsPool(t *testing.T) {
 				r.Fatal(err)
 			}
 		}
-		r.wantCallIn("a", "canary")
+		r.wantCallIn("canary")
 		r.wantStateOf("a", map[string]string{"running": "a", "later": "a", "named": "a"})
 	})
 }
@@ -96,7 +98,7 @@ func TestSessionOfARemovedPoolMovesToAnother(t *testing.T) {
 		if err := r.ChangePools(r.Context(), stable); err != nil {
 			r.Fatal(err)
 		}
-		r.mustMoveToPool("a", "ml", "canary")
+		r.mustMoveToPool("ml", "canary")
 		r.must(driver.Request{Tool: "echo", Session: "a", Pool: "ml"})
 		r.fails(driver.Request{Tool: "echo", Session: "a", Pool: "canary"}, errdefs.PoolNotFound)
 		r.wantStateOf("a", map[string]string{"before": "a"})
@@ -106,11 +108,11 @@ func TestSessionOfARemovedPoolMovesToAnother(t *testing.T) {
 func TestAnyNodeMovesASessionToAnotherPoolOfItsOwner(t *testing.T) {
 	bubbleOf(t, 2, func(_ string, c *host.Config, l *drivertest.Launcher) { withCanary(c, l) }, func(n *nodes) {
 		n.rigs["n1"].must(driver.Request{Tool: "echo", Session: "a", Pool: "ml"})
-		n.rigs["n2"].mustMoveToPool("a", "canary", "ml")
+		n.rigs["n2"].mustMoveToPool("canary", "ml")
 		for _, r := range n.rigs {
-			r.wantCallIn("a", "canary")
+			r.wantCallIn("canary")
 		}
-		n.rigs["n1"].mustMoveToPool("a", "ml", "canary")
-		n.rigs["n2"].wantCallIn("a", "ml")
+		n.rigs["n1"].mustMoveToPool("ml", "canary")
+		n.rigs["n2"].wantCallIn("ml")
 	})
 }

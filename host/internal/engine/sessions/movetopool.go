@@ -66,7 +66,7 @@ func (m *move) runToPool(ctx context.Context, to PoolMove) error {
 	}
 	err := l.recordPool(ctx, m.from, to)
 	detached := context.WithoutCancel(ctx)
-	settle := func() {
+	settle := func() { //nolint:contextcheck // it outlives the request, and ends with the host
 		if m.resumeHere() {
 			l.dropSavedOf(m.from)
 		} else {
