@@ -151,8 +151,11 @@ func (d description) addDocument(path string, part any) {
 		d[path] = "a list"
 		for _, item := range part {
 			name := item
-			if object, ok := item.(map[string]any); ok && object["name"] != nil {
+			switch object, _ := item.(map[string]any); {
+			case object["name"] != nil:
 				name = object["name"]
+			case object["properties"] != nil && strings.HasSuffix(path, " allOf"): // It may gain properties, as any object may.
+				name = "inline"
 			}
 			d.addDocument(fmt.Sprint(path, " ", name), item)
 		}
