@@ -32,6 +32,8 @@ type Restored struct {
 	Sessions   int
 	// WithoutMemory counts the sessions that had a checkpoint which the backup lacks.
 	WithoutMemory int
+	// HadNodes says that the backup is of a cluster, and not of a single host.
+	HadNodes bool
 }
 
 // Restore makes the directory of a node that is a cluster of its own, with the sessions and
@@ -85,6 +87,7 @@ func RestoreWith(former, dir string, backup io.Reader, past uint64, store checkp
 	}
 	defer memory.release()
 	id := identity{ID: was.ID, Generation: max(s.Generation(), past) + 1, Cluster: newUUID(), Ahead: true}
+	hadNodes := s.HasNodes()
 	lacking := beginAnew(s, id, memory)
 	write := func(to string) error {
 		if err := writeRestored(to, s, id); err != nil {
@@ -99,7 +102,9 @@ func RestoreWith(former, dir string, backup io.Reader, past uint64, store checkp
 	if err := writeAtomically(dir, write); err != nil {
 		return Restored{}, openError(dir, err)
 	}
-	return Restored{Node: id.ID, Cluster: id.Cluster, Generation: id.Generation, From: b.header.Cluster, Sessions: s.Sessions(), WithoutMemory: lacking}, nil
+	return Restored{
+		Node: id.ID, Cluster: id.Cluster, Generation: id.Generation, From: b.header.Cluster, Sessions: s.Sessions(), WithoutMemory: lacking, HadNodes: hadNodes,
+	}, nil
 }
 
 // beginAnew makes a backup's snapshot the registry of the cluster id, with the memory that was restored. It

@@ -32,6 +32,8 @@ type RegistryReport struct {
 	HasJobs      bool   `json:"has_jobs,omitempty"`       // the backup's stored jobs were restored
 	LacksJobs    bool   `json:"lacks_jobs,omitempty"`     // the backup lacks its stored jobs, since they were damaged
 	JobsSetAside string `json:"jobs_set_aside,omitempty"` // the new path of the store of jobs that was there
+
+	HadNodes bool `json:"-"` // the backup is of a cluster, whose later revocations it lacks
 }
 
 // Restore makes a data directory's registry from a backup, as a new cluster of one
@@ -75,7 +77,7 @@ func Restore(dataDir string, backup io.Reader, past uint64) (RegistryReport, err
 	return RegistryReport{
 		DataDir: dataDir, Node: made.Node, Cluster: made.Cluster, From: made.From, Generation: made.Generation, Sessions: made.Sessions,
 		Gone: []string{}, SetAside: aside.Registry, MemorySetAside: aside.Memory, WithoutMemory: made.WithoutMemory,
-		HasJobs: jobs == wholeJobs && err == nil, LacksJobs: jobs == lostJobs, JobsSetAside: aside.Jobs,
+		HasJobs: jobs == wholeJobs && err == nil, LacksJobs: jobs == lostJobs, JobsSetAside: aside.Jobs, HadNodes: made.HadNodes,
 	}, err
 }
 

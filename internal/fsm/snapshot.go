@@ -58,6 +58,9 @@ func (s *Snapshot) Cluster() string { return s.state.cluster }
 // Sessions returns the number of sessions in the snapshot.
 func (s *Snapshot) Sessions() int { return len(s.state.sessions) }
 
+// HasNodes is false for the registry of a host that is no node of a cluster.
+func (s *Snapshot) HasNodes() bool { return len(s.state.nodes) > 0 }
+
 // SessionIDs are the ids of its sessions, sorted.
 func (s *Snapshot) SessionIDs() []driver.SessionID { return slices.Sorted(maps.Keys(s.state.sessions)) }
 

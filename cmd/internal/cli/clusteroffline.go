@@ -64,7 +64,7 @@ func (p *program) clusterRestore(ctx context.Context, from, name string, past ui
 	if r.LacksJobs {
 		_, _ = fmt.Fprintln(p.stderr, "snakepit: the backup's stored jobs are missing, since they were damaged; a store of jobs in the data directory stays as it is")
 	}
-	if isOfCluster := r.From != ""; isOfCluster && !p.json() {
+	if r.HadNodes && !p.json() {
 		_, _ = fmt.Fprintln(p.stderr, "snakepit: revocations after the backup may be lost: its tokens are suspended until `snakepit token confirm`; repeat each `snakepit cluster revoke`")
 	}
 	return p.printOffline("restored", r)
