@@ -138,7 +138,7 @@ def test_failed_close_keeps_no_other_one_open(load):
         ("@resource\ndef a(b: Cart) -> Pool: ...\n@resource\ndef b(a: Pool) -> Cart: ...", "each"),
         ("@resource\ndef a(session: Session) -> Pool: ...", "lives as long"),
         ("@preload\ndef a() -> Iterator[Pool]: yield", "plain def"),
-        ("@resource(scope='call')\ndef a() -> Pool: ...", "'worker' or 'session'"),
+        ("@resource(scope='day')\ndef a() -> Pool: ...", "'worker', 'session' or 'call'"),
     ],
 )
 def test_wrong_resource_is_refused_at_the_start(load, text, message):

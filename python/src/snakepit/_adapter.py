@@ -183,7 +183,10 @@ class Deferred:
 
 def _without_adapter(toolbox: Toolbox) -> Toolbox:
     """Gives a toolbox that is described alike, and refers to no instance or resource."""
-    tools = {name: replace(tool, function=_refuse) for name, tool in toolbox.tools.items()}
+    tools = {
+        name: replace(tool, function=_refuse, resources=None)
+        for name, tool in toolbox.tools.items()
+    }
     own_hooks = {name: replace(hook, function=_refuse) for name, hook in toolbox.hooks.items()}
     fallback = toolbox.fallback and replace(toolbox.fallback, function=_refuse)
     closed = replace(toolbox, tools=tools, hooks=own_hooks, fallback=fallback)

@@ -3,16 +3,34 @@
 from __future__ import annotations
 
 import inspect
+import math
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Literal, overload
 
+from snakepit._api.durations import seconds_of
 from snakepit._api.tool import DefinitionError, F
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
 MARK: Final = "__snakepit_resource__"
-SCOPES: Final = ("preload", "worker", "session")
-"""A resource can use resources of its own scope, and of the scopes before it in this list."""
+SCOPES: Final = ("preload", "worker", "key", "session", "call")
+"""A resource can use resources of its own scope, and of the scopes before it in this list.
+
+Only a call knows its key, so only its resources can use those with a key.
+"""
+_KEEP: Final = 8
+
+
+@dataclass(frozen=True, slots=True)
+class Declared:
+    """What a resource's decorator says."""
+
+    scope: str
+    autouse: bool = False
+    key: tuple[str, ...] = ()
+    keep: int = _KEEP
+    ttl: float = math.inf
 
 
 @overload
@@ -20,17 +38,32 @@ def resource(function: F, /) -> F: ...
 
 
 @overload
-def resource(*, scope: Literal["worker", "session"] = "worker") -> Callable[[F], F]: ...
+def resource(
+    *,
+    scope: Literal["worker", "session", "call"] = "worker",
+    autouse: bool = False,
+    key: str | Sequence[str] = (),
+    keep: int | None = None,
+    ttl: float | str | None = None,
+) -> Callable[[F], F]: ...
 
 
 def resource(
-    function: F | None = None, /, *, scope: Literal["worker", "session"] = "worker"
+    function: F | None = None,
+    /,
+    *,
+    scope: Literal["worker", "session", "call"] = "worker",
+    autouse: bool = False,
+    key: str | Sequence[str] = (),
+    keep: int | None = None,
+    ttl: float | str | None = None,
 ) -> F | Callable[[F], F]:
     """Makes a module's function the source of its return type, for the tools of that module.
 
     A parameter with that type gets the object, and is no argument. A function that yields its
-    object goes on when the worker or the session ends. It may be ``async def``, and have other
-    resources as parameters, and in a session the ``Session``.
+    object goes on when the worker, the session or the call ends. It may be ``async def``, and have
+    other resources as parameters. A session's resource may take the ``Session``, and a call's the
+    ``Context``.
 
     A parameter gets the resource only if its hint is the type alone, without ``| None`` or
     ``Annotated``. A resource can take only resources that live at least as long. A worker's
@@ -42,19 +75,63 @@ def resource(
     ends before ``on_session_close``. When the host stops, it has the rest of ``shutdown_timeout``
     and at least 5 s to end, and what it writes to the state is stored.
 
+    A call's resource is made before the tool, and ends after the result is serialized and before
+    the answer is sent. The tool's exception or cancel is raised at its ``yield``, and the call
+    fails even if the resource catches it. An exception after the ``yield`` fails the call, and no
+    cancel interrupts that code. A ``def`` resource runs in the tool's thread, which for an ``async
+    def`` tool is that of the event loop. A stream has one object until its last chunk. A batch has
+    one for all its calls, and sees only a failure or a cancel of the whole run. A result from the
+    cache needs no resource.
+
+    A resource with a key takes the key's arguments and the worker's resources. Calls that want the
+    same key wait for one load, and only they fail if it fails. No object ends while a call uses
+    it, so a worker with several slots may have more than ``keep`` objects for a while. A worker
+    ends an old object before it loads a new one. For an ``async def`` tool, the load runs in
+    another thread.
+
     A function that yields may also have ``contextlib.contextmanager`` or ``asynccontextmanager``.
     The context variables that a session's resource sets are set in each call that takes the
     resource.
+
+    Args:
+        function: makes the object.
+        scope: how long an object lasts.
+        autouse: every tool gets this resource of a call, also without a parameter for it.
+        key: the names of the tool's arguments by which the object is made. Their values must be
+            hashable. In a batch tool they aren't lists, since a batch has one key.
+        keep: for how many keys a worker keeps the objects; 8 by default.
+        ttl: after how long a key's object is made anew: seconds, or a text like ``5m``.
+
+    Raises:
+        DefinitionError: the options don't fit each other.
     """
-    if scope not in SCOPES[1:]:
-        msg = f"a resource's scope is 'worker' or 'session', not {scope!r}"
+    if scope not in ("worker", "session", "call"):
+        msg = f"a resource's scope is 'worker', 'session' or 'call', not {scope!r}"
         raise DefinitionError(msg)
+    if autouse and scope != "call":
+        raise DefinitionError("autouse needs scope='call'")
+    declared = Declared(scope, autouse)
+    if key or keep is not None or ttl is not None:
+        declared = _keyed(scope, (key,) if isinstance(key, str) else tuple(key), keep, ttl)
 
     def mark(function: F) -> F:
-        setattr(function, MARK, scope)
+        setattr(function, MARK, declared)
         return function
 
     return mark if function is None else mark(function)
+
+
+def _keyed(scope: str, key: tuple[str, ...], keep: int | None, ttl: float | str | None) -> Declared:
+    if not key or scope != "worker":
+        raise DefinitionError("keep and ttl need a key, and a resource with a key takes no scope")
+    if keep is not None and (type(keep) is not int or keep < 1):
+        msg = f"a resource's keep is a whole number from 1 on, not {keep!r}"
+        raise DefinitionError(msg)
+    seconds = math.inf if ttl is None else seconds_of(ttl)
+    if not seconds:
+        msg = f"a resource's ttl is seconds above 0, or a text like '5m', not {ttl!r}"
+        raise DefinitionError(msg)
+    return Declared("key", key=key, keep=keep or _KEEP, ttl=seconds)
 
 
 def preload(function: F, /) -> F:
@@ -67,7 +144,7 @@ def preload(function: F, /) -> F:
     if is_generator(function) or inspect.iscoroutinefunction(function):
         msg = f"@preload takes a plain def: use @resource for {function.__name__}"
         raise DefinitionError(msg)
-    setattr(function, MARK, "preload")
+    setattr(function, MARK, Declared("preload"))
     return function
 
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar, cast, get_args, overload
 
 from snakepit._api import layers
+from snakepit._api.durations import seconds_of
 from snakepit._api.origin import keep_local_names, origin_of
 from snakepit._api.pickling import pickled_in
 
@@ -365,12 +366,11 @@ def _schedule(
 
 
 def _seconds(tool: Definition, option: str, value: float | str) -> float:
-    units = {"us": 1e-6, "ms": 1e-3, "s": 1, "": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}
-    found = re.fullmatch(r"(\d*\.?\d+(?:e-\d+)?) *([a-z]*)", str(value).strip().lower())
-    if found is None or found[2] not in units:
+    seconds = seconds_of(value)
+    if seconds is None:
         msg = f"tool {tool.name!r}: {option} is seconds, or a text like '5ms', not {value!r}"
         raise DefinitionError(msg)
-    return min(float(found[1]) * units[found[2]], _MAX_TIMEOUT)
+    return min(seconds, _MAX_TIMEOUT)
 
 
 def _is_timeout(value: object) -> bool:

@@ -38,12 +38,13 @@ from typing import TYPE_CHECKING, Any
 
 from snakepit import _values, errors
 from snakepit._api.context import Context, leave, running, under_way
-from snakepit._calls import batchoptions, batchresult, failures, interrupt, wire
+from snakepit._calls import batchoptions, batchresult, failures, interrupt, wire, within
 from snakepit._calls.batchcontext import BatchContext
 from snakepit._calls.batchport import BatchPort
 from snakepit._calls.batchstream import BatchStream
 from snakepit._calls.batchtask import BatchTask
 from snakepit._calls.call import Encoded
+from snakepit._tools.callresources import CallScope
 
 if TYPE_CHECKING:
     import contextvars
@@ -151,6 +152,23 @@ class Batch:
         named |= {name: given[0][name] for name in self.tool.options}
         if self.tool.signature.context:
             named[self.tool.signature.context] = ctx
+        if self.tool.resources is None:
+            return self._run_function(rows, named, loop)
+
+        def work() -> list[Any]:
+            items = self._run_function(rows, named, loop)
+            return [self._encoded(call, item) for call, item in zip(rows, items, strict=True)]
+
+        def raise_if_all_stopped() -> None:
+            if all(call.reason is not None for call in rows):
+                self._port.raise_if_stopped()
+
+        scope = CallScope(self.tool.resources)
+        return within.run(scope, named, self._token, work, raise_if_all_stopped)
+
+    def _run_function(
+        self, rows: dict[Call, dict[str, Any]], named: dict[str, Any], loop: ToolLoop
+    ) -> list[Any]:
         result = self.tool.function(**named)
         if inspect.isawaitable(result):
             result = self._task.run(result, loop)

@@ -21,7 +21,7 @@ from snakepit._api.watchedcontext import WatchedContext
 from snakepit._calls import failures, stacks, wire
 from snakepit._calls.cachedrun import CachedRun
 from snakepit._calls.cachekey import CacheKeys, arguments_digest
-from snakepit._calls.interrupt import NO_TOOL
+from snakepit._calls.interrupt import NO_TOOL, cancel_task
 from snakepit._calls.threads import Threads
 from snakepit._tools import check
 from snakepit._tools.results.result import DEFAULT_KNOBS, Knobs, Result
@@ -75,6 +75,12 @@ class Encoded:
     """A result or a chunk that is encoded already."""
 
     data: _values.Parts
+
+
+class Returned(Encoded):
+    """What a tool has returned, encoded while the call's resources were open."""
+
+    __slots__ = ()
 
 
 class MainThread(Protocol):
@@ -383,7 +389,9 @@ class Call:
         """Lets stop cancel the task of an ``async def`` tool, if the tool allows it."""
         self.task, self.thread = task, thread
         if self.tool.cancel == "interrupt":
-            self.interrupt = lambda _reason: call_in_loop(task.get_loop(), task.cancel)
+            self.interrupt = lambda _reason: call_in_loop(
+                task.get_loop(), partial(cancel_task, task)
+            )
 
     def deliver(self, chunk: object, gathered: list[bytes] | None) -> None:
         """Sends one chunk, and waits while the caller has no room for it."""
@@ -445,6 +453,11 @@ class Call:
         """Ends a job's generator as soon as the list of its chunks is certain to be too large."""
         if size > jobs.MAX_RESULT:
             self._check_job_result(size - _CHUNK_OVERHEAD * chunks)
+
+    def check_result(self, data: bytes) -> None:
+        """Refuses a result that is too large, as the call's end would."""
+        self._check_job_result(len(data))
+        self._check_size(data)
 
     def _check_job_result(self, size: int) -> None:
         """Refuses what the host wouldn't store, before the host has to read it."""
@@ -666,7 +679,7 @@ class Call:
         self._thread_failure = self.described(failure)
         self.stop("cancelled")
         if self.task is not None and self.interrupt is None:  # it may wait for that thread
-            call_in_loop(self.task.get_loop(), self.task.cancel)
+            call_in_loop(self.task.get_loop(), partial(cancel_task, self.task))
         return True
 
     def tempdir(self) -> Path:

@@ -8,8 +8,12 @@ import os
 import traceback
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from snakepit._calls.call import Encoded
+from snakepit import _values
+from snakepit._calls import within
+from snakepit._calls.call import Encoded, Returned
+from snakepit._calls.interrupt import NO_TOOL
 from snakepit._sessions.state import StatePort, store_changed, store_changed_async
+from snakepit._tools.callresources import CallScope
 from snakepit._tools.tothread import to_thread
 
 if TYPE_CHECKING:
@@ -34,9 +38,9 @@ def run_tool(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
 
 def _kept(call: Call, cached: CachedRun, value: Any) -> Encoded:
     """Encodes a result, and gives it to the cache."""
-    if isinstance(value, Encoded):  # the tool has returned a generator
+    if type(value) is Encoded:  # the tool has returned a generator
         return value
-    parts = call.encode(value)
+    parts = value.data if type(value) is Returned else call.encode(value)
     if call.reason is None:  # a tool that was asked to stop may have returned half its work
         with call.mask_interrupt():
             cached.keep(parts, call.request.session, call.host_tools)
@@ -44,6 +48,34 @@ def _kept(call: Call, cached: CachedRun, value: Any) -> Encoded:
 
 
 def _run(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
+    if call.tool.resources is None:
+        return _run_function(call, positional, named)
+    scope = CallScope(call.tool.resources)
+
+    def work() -> Encoded:
+        try:
+            return _encoded_within(call, scope, _run_function(call, positional, named))
+        finally:
+            with call.mask_interrupt():
+                call.end_threads()  # they may use the resources
+
+    value = within.run(scope, named, call.token or NO_TOOL, work, call.raise_if_stopped)
+    finish(call, call)  # for what the resources have changed at their end
+    return value
+
+
+def _encoded_within(call: Call, scope: CallScope, value: Any) -> Encoded:
+    """Encodes a result before the call's resources end, since it may lead to their objects."""
+    if type(value) is Encoded:
+        return value
+    parts = call.encode(value)
+    if scope.has_steps:
+        parts = _values.joined(parts)
+        call.check_result(parts)
+    return Returned(parts)
+
+
+def _run_function(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
     try:
         value = result_of(call, call.tool.function(*positional, **named))
     except BaseException as e:
@@ -127,6 +159,29 @@ async def run_async_tool(call: Call, positional: list[Any], named: dict[str, Any
 
 
 async def _run_async(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
+    if call.tool.resources is None:
+        return await _run_async_function(call, positional, named)
+    scope = CallScope(call.tool.resources)
+
+    async def work() -> Encoded:
+        try:
+            value = await _run_async_function(call, positional, named)
+        except BaseException as e:
+            if call.in_child():
+                end_child(e)
+            if call.has_threads():
+                await to_thread(call.end_threads)
+            raise
+        if call.in_child():
+            end_child(None)
+        return _encoded_within(call, scope, value)
+
+    value = await within.run_async(scope, named, work, call.raise_if_stopped)
+    await finish_async(call, call)  # as in _run
+    return value
+
+
+async def _run_async_function(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
     value: Any = call.tool.function(*positional, **named)
     if hasattr(value, "__await__"):
         value = await value

@@ -26,6 +26,7 @@ from typing_extensions import override
 from snakepit.errors import Cancelled
 
 if TYPE_CHECKING:
+    from asyncio import Task
     from collections.abc import Callable
     from types import FrameType, TracebackType
 
@@ -36,6 +37,15 @@ _REPEAT: Final = 0.005
 
 watchers: Final[list[Callable[[Token], None]]] = []
 """Each gets a token before its interrupt is sent, as ``_process.patches.finalizers`` does."""
+
+ending_tasks: Final[set[object]] = set()
+"""The tasks whose tools have ended, and whose resources are ending."""
+
+
+def cancel_task(task: Task[Any]) -> None:
+    """Interrupts an ``async def`` tool, but not the end of its resources. It runs on their loop."""
+    if task not in ending_tasks:
+        task.cancel()
 
 
 class _Helper(threading.local):

@@ -9,14 +9,20 @@ from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from snakepit import _values
-from snakepit._api import context, mcpclient
+from snakepit._api import context, jobs, mcpclient
+from snakepit._calls import within
 from snakepit._calls.call import Encoded
 from snakepit._calls.execution import async_result_of, end_child, finish, finish_async, result_of
 from snakepit._lane.forms import codec_for
 from snakepit._telemetry import tracing
+from snakepit._tools.callresources import CallScope
+from snakepit._tools.tothread import to_thread
 
 if TYPE_CHECKING:
+    from collections.abc import Awaitable
+
     from snakepit._lane.plaincall import PlainCall
+    from snakepit._tools.callresources import CallNeeds
 
 Outcome: TypeAlias = tuple[_values.Parts, BaseException | None]
 """The encoded result, or the failure."""
@@ -40,7 +46,8 @@ def run_tool(plain: PlainCall) -> Outcome:
         try:
             named = _arguments(plain)
             token.arm()
-            value = plain.tool.function(**named)
+            needs = plain.tool.resources
+            value = plain.tool.function(**named) if needs is None else _within(plain, needs, named)
             if type(value) in _UNFINISHED:
                 value = result_of(plain.promoted(), value)
             if (plain.call or plain.live_state is not None) and not plain.path.in_child:
@@ -60,7 +67,10 @@ async def run_async_tool(plain: PlainCall) -> Outcome:
     named = None
     try:
         named = _arguments(plain)
-        value = plain.tool.function(**named)
+        needs = plain.tool.resources
+        value = (
+            plain.tool.function(**named) if needs is None else _within_async(plain, needs, named)
+        )
         if hasattr(value, "__await__"):
             value = await value
         if type(value) is AsyncGeneratorType:
@@ -72,6 +82,63 @@ async def run_async_tool(plain: PlainCall) -> Outcome:
         return _failed(plain, e, has_run=named is not None)
     finally:
         _leave(plain)
+
+
+def _within(plain: PlainCall, needs: CallNeeds, named: dict[str, Any]) -> Encoded:
+    """Runs a ``def`` tool that has resources for its call."""
+    scope = CallScope(needs)
+
+    def work() -> Encoded:
+        try:
+            value = plain.tool.function(**named)
+            if type(value) in _UNFINISHED:
+                value = result_of(plain.promoted(), value)
+        except BaseException as e:
+            if plain.path.in_child:
+                end_child(e)
+            if plain.call is not None:
+                with plain.token:
+                    plain.call.end_threads()  # they may use the resources
+            raise
+        if (plain.call or plain.live_state is not None) and not plain.path.in_child:
+            finish(plain.call, plain)
+        return _encoded_within(plain, scope, value)
+
+    return within.run(scope, named, plain.token, work, plain.raise_if_stopped)
+
+
+def _within_async(plain: PlainCall, needs: CallNeeds, named: dict[str, Any]) -> Awaitable[Encoded]:
+    """Runs an ``async def`` tool that has resources for its call."""
+    scope = CallScope(needs)
+
+    async def work() -> Encoded:
+        try:
+            value = plain.tool.function(**named)
+            if hasattr(value, "__await__"):
+                value = await value
+            if type(value) is AsyncGeneratorType:
+                value = await async_result_of(plain.promoted(), value)
+        except BaseException as e:
+            if plain.path.in_child:
+                end_child(e)
+            if plain.call is not None and plain.call.has_threads():
+                await to_thread(plain.call.end_threads)
+            raise
+        if (plain.call or plain.live_state is not None) and not plain.path.in_child:
+            await finish_async(plain.call, plain)
+        return _encoded_within(plain, scope, value)
+
+    return within.run_async(scope, named, work, plain.raise_if_stopped)
+
+
+def _encoded_within(plain: PlainCall, scope: CallScope, value: Any) -> Encoded:
+    """Encodes a result before the call's resources end, since it may lead to their objects."""
+    parts = _encoded(plain, value)
+    if scope.has_steps:
+        parts = _values.joined(parts)
+        if len(parts) > plain.lane.theirs.max_payload or len(parts) > jobs.MAX_RESULT:
+            plain.promoted().check_result(parts)
+    return Encoded(parts)
 
 
 def _arguments(plain: PlainCall) -> dict[str, Any]:

@@ -13,6 +13,7 @@ from snakepit._values.read import decoder
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
+    from snakepit._tools.callresources import CallNeeds
     from snakepit._tools.results.result import Result
     from snakepit._tools.toolbox import Tool
 
@@ -43,6 +44,7 @@ class PlainTool(msgspec.Struct, frozen=True):
     place: Place
     must_be_quick: bool
     """While the tool blocks, it keeps other calls on the fast path from free slots."""
+    resources: CallNeeds | None
 
 
 def plain_tools(tools: Mapping[str, Tool], slots: int = 1) -> dict[str, PlainTool]:
@@ -57,6 +59,7 @@ def plain_tools(tools: Mapping[str, Tool], slots: int = 1) -> dict[str, PlainToo
             result=tool.signature.result,
             place=Place.LOOP if tool.signature.is_async else of_def,
             must_be_quick=slots > 1 and not tool.signature.is_async,
+            resources=tool.resources,
         )
         for name, tool in tools.items()
         if _is_plain(tool)

@@ -1,4 +1,4 @@
-"""Objects that tools get by their types: preloaded ones, and those of a worker or a session."""
+"""Objects that tools get by their types: finding them, and keeping those that outlast a call."""
 
 from __future__ import annotations
 
@@ -19,15 +19,16 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 from snakepit import errors
-from snakepit._api.context import current, running
-from snakepit._api.resource import MARK, SCOPES, is_generator
+from snakepit._api.context import Context, current, running
+from snakepit._api.resource import MARK, SCOPES, Declared, is_generator
 from snakepit._api.resource import preload as preload  # noqa: PLC0414  stored pickles name it here
 from snakepit._api.resource import resource as resource  # noqa: PLC0414  as above
 from snakepit._api.tool import DefinitionError
 from snakepit._sessions.session import Session
-from snakepit._tools import adapterargs, variables
+from snakepit._tools import adapterargs, callresources, variables
 from snakepit._tools.hints import unaliased
 from snakepit._tools.lastingsession import LastingSession
+from snakepit._tools.provider import Provider
 from snakepit._tools.reading import signature_of
 from snakepit._tools.shape import shape_of
 from snakepit._tools.tothread import to_thread
@@ -36,13 +37,12 @@ from snakepit._values.annotations import read_signature
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
 
-    from snakepit._tools.signature import Signature
-
 
 _STEPS: Final[tuple[object, ...]] = (
     *(Iterator, Generator, contextlib.AbstractContextManager),
     *(AsyncIterator, AsyncGenerator, contextlib.AbstractAsyncContextManager),
 )
+_OWN_PARAMETERS: Final = (("session", Session), ("call", Context))
 _CACHED: Final = type(functools.cache(len))
 
 
@@ -60,24 +60,6 @@ def _allows_steps(hint: Any) -> bool:
     item = next(iter(get_args(hint)), Any)
     is_own_type = item is not Any and getattr(item, "__module__", "builtins") != "builtins"
     return is_own_type or item in (None, type(None))
-
-
-@dataclass(eq=False)
-class _Provider:
-    function: Callable[..., Any]
-    scope: str
-    kind: Any
-    needs: dict[str, _Provider | None]
-    """By parameter; None stands for the session."""
-    yields: bool
-    arguments: Signature | None = None
-    """The parameters that adapter_args fill."""
-    is_lazy: bool = False
-    """It's made at its first use, and not when the worker starts."""
-
-    def has_session(self) -> bool:
-        """Tells whether it gets the session, itself or through another resource."""
-        return any(p is None or p.has_session() for p in self.needs.values())
 
 
 @dataclass
@@ -98,7 +80,7 @@ class Resources:
 
     def __init__(self, source: object = None) -> None:
         """Finds the resources that the module of an adapter has defined or imported."""
-        self._providers: list[_Provider] = []
+        self._providers: list[Provider] = []
         self._worker = _Scope()
         self._arguments: dict[str, object] = {}
         self._preloaded = _preloaded.setdefault(repr(self._arguments), _Scope())
@@ -113,6 +95,7 @@ class Resources:
         results = [shape_of(f.__name__, f, None).hints.get("return") for f in left]
         kinds = [
             Session,
+            Context,
             *results,
             *(k for r in results if get_origin(r) in _STEPS for k in get_args(r)),
         ]
@@ -123,7 +106,8 @@ class Resources:
                     f"resource {left[0].__name__}: each parameter needs the type of another "
                     "resource in the adapter's module that lives as long or longer, and resources "
                     "can't need each other. That fails for: "
-                    f"{', '.join(lacking[left[0]])}. Only @preload takes adapter_args"
+                    f"{', '.join(lacking[left[0]])}. Only @preload takes adapter_args, and only a "
+                    "call's resource takes the Context or a resource with a key"
                 )
                 raise DefinitionError(msg)
             left = [function for function in left if lacking[function]]
@@ -133,7 +117,8 @@ class Resources:
 
         kinds are the types of all resources.
         """
-        name, scope = function.__name__, getattr(function, MARK)
+        declared: Declared = getattr(function, MARK)
+        name, scope = function.__name__, declared.scope
         shape = shape_of(name, function, None)
         for _, why in shape.unresolved:
             msg = f"resource {name}: a type hint can't be resolved: {why}"
@@ -146,13 +131,17 @@ class Resources:
         )
         if yields:
             kind = next(iter(get_args(kind)), None)  # the T of Iterator[T]
-        needs: dict[str, _Provider | None] = {
+        needs: dict[str, Provider | None] = {
             n: p
             for n, p in self.needed(hints).items()
-            if SCOPES.index(p.scope) <= SCOPES.index(scope)
+            if SCOPES.index(p.scope) <= SCOPES.index(scope) and (p.keyed is None or scope == "call")
         }
-        needs |= {n: None for n, hint in hints.items() if hint is Session and scope == "session"}
+        needs |= {n: None for n, hint in hints.items() if (scope, hint) in _OWN_PARAMETERS}
         others = {n: p for n, p in read_signature(function).parameters.items() if n not in needs}
+        for key in declared.key:
+            if others.pop(key, None) is None:
+                msg = f"resource {name}: its key {key!r} must be one of its parameters"
+                raise DefinitionError(msg)
         awaited = [
             n for n in others if n in hints and (hints[n] in kinds or unaliased(hints[n]) in kinds)
         ]
@@ -171,7 +160,12 @@ class Resources:
                 "return type, so give it a class or a NewType of its own"
             )
             raise DefinitionError(msg)
-        self._providers.append(_Provider(function, scope, kind, needs, yields, arguments))
+        p = Provider(function, scope, kind, needs, yields, arguments, autouse=declared.autouse)
+        if declared.key:
+            from snakepit._tools.keyedobjects import KeyedObjects  # noqa: PLC0415  few need it
+
+            p.keyed = KeyedObjects(name, declared, functools.partial(self._enter_keyed, p))
+        self._providers.append(p)
         return []
 
     def parameters(self) -> set[str]:
@@ -203,9 +197,9 @@ class Resources:
                 need.is_lazy = True
         for p, value in chosen.items():
             p.function = functools.partial(lambda given: given, value)
-            p.needs, p.yields, p.arguments = {}, False, None
+            p.needs, p.yields, p.arguments, p.keyed = {}, False, None, None
 
-    def _named(self, key: Any) -> _Provider:
+    def _named(self, key: Any) -> Provider:
         for p in self._providers:
             if key is p.function or p.kind in (key, unaliased(key)):
                 return p
@@ -219,11 +213,15 @@ class Resources:
     def __bool__(self) -> bool:
         return bool(self._providers)
 
-    def needed(self, hints: Mapping[str, Any]) -> dict[str, _Provider]:
+    def needed(self, hints: Mapping[str, Any]) -> dict[str, Provider]:
         """Picks the parameters that get a resource."""
         given = [(name, hint) for name, hint in hints.items() if name != "return"]
         providers = self._providers
         return {n: p for n, hint in given for p in providers if p.kind in (hint, unaliased(hint))}
+
+    def used_by(self, needs: Mapping[str, Provider]) -> list[Provider]:
+        """Lists all resources that a tool with these parameters uses, each after its needs."""
+        return callresources.in_order([*(p for p in self._providers if p.autouse), *needs.values()])
 
     def has_sessions(self) -> bool:
         """Tells whether sessions have objects."""
@@ -241,12 +239,14 @@ class Resources:
         """Opens the worker's resources. run awaits something on the adapter's event loop."""
         self._run = run
         for p in self._providers:
-            if p.scope != "session" and not p.is_lazy:
+            if p.scope in ("preload", "worker") and not p.is_lazy:
                 self._get(p)
 
     def close(self) -> None:
-        """Closes the objects of sessions and then those of the worker, the newest first."""
+        """Closes the objects of sessions, of keys and then of the worker, the newest first."""
         with self._worker.exits as exits:
+            for keyed in filter(None, (p.keyed for p in self._providers)):
+                exits.callback(keyed.close)
             for session in list(self._sessions):
                 exits.callback(self.close_session, session)
 
@@ -276,27 +276,39 @@ class Resources:
             raise RuntimeError(text) from e
 
     def inject(
-        self, function: Callable[..., Any], needs: Mapping[str, _Provider], *, is_async: bool
+        self, function: Callable[..., Any], needs: Mapping[str, Provider], *, is_async: bool
     ) -> Callable[..., Any]:
         """Gives a function its resources at each call."""
 
         def call(*positional: Any, **named: Any) -> Any:
-            given = self._get_all(needs)
-            variables.assign(self._variables_of(needs))
-            return function(*positional, **named | given)
+            return function(*positional, **named | self.objects_of(needs))
 
         async def call_async(*positional: Any, **named: Any) -> Any:
-            if not all(p.function in self._scope_of(p).objects for p in needs.values()):
-                await to_thread(lambda: self._get_all(needs))  # opening one may need this loop
+            await self.open_in_thread(needs)
             value = call(*positional, **named)
             return await value if inspect.isawaitable(value) else value
 
         return call_async if is_async else call
 
-    def _get_all(self, needs: Mapping[str, _Provider | None]) -> dict[str, Any]:
+    def objects_of(self, needs: Mapping[str, Provider]) -> dict[str, Any]:
+        """Gives objects by parameter, and sets their context variables."""
+        given = self._get_all(needs)
+        variables.assign(self._variables_of(needs))
+        return given
+
+    async def open_in_thread(self, needs: Mapping[str, Provider]) -> None:
+        """Opens the objects that aren't open yet. Opening one may need the event loop."""
+        if not all(p.function in self._scope_of(p).objects for p in needs.values()):
+            await to_thread(lambda: self._get_all(needs))
+
+    def run(self, work: Awaitable[Any], own: contextvars.Context) -> Any:
+        """Awaits something on the adapter's event loop, and waits for it in this thread."""
+        return self._run(work, own)
+
+    def _get_all(self, needs: Mapping[str, Provider | None]) -> dict[str, Any]:
         return {n: self._get(p) if p else LastingSession.of(at_home()) for n, p in needs.items()}
 
-    def _get(self, p: _Provider) -> Any:
+    def _get(self, p: Provider) -> Any:
         scope = self._scope_of(p)
         if p.function not in scope.objects:
             with scope.lock:
@@ -304,7 +316,7 @@ class Resources:
                     scope.objects[p.function] = self._enter(p, scope)
         return scope.objects[p.function]
 
-    def _variables_of(self, needs: Mapping[str, _Provider | None]) -> variables.Values:
+    def _variables_of(self, needs: Mapping[str, Provider | None]) -> variables.Values:
         """Gives what open resources of the session have set. Every call has that of the others."""
         values: variables.Values = {}
         for p in needs.values():
@@ -312,13 +324,13 @@ class Resources:
                 values |= self._scope_of(p).assigned.get(p.function, {})
         return values
 
-    def _scope_of(self, p: _Provider) -> _Scope:
+    def _scope_of(self, p: Provider) -> _Scope:
         if p.scope != "session":
             return self._preloaded if p.scope == "preload" else self._worker
         session = at_home().id
         return self._sessions.get(session) or self._sessions.setdefault(session, _Scope())
 
-    def _enter(self, p: _Provider, scope: _Scope) -> Any:
+    def _enter(self, p: Provider, scope: _Scope) -> Any:
         # A resource keeps its context variables to its end, where it may reset one that it has set.
         given = self._get_all(p.needs)
         if p.arguments is not None:
@@ -327,25 +339,37 @@ class Resources:
         new_variables = variables.snapshot()
         own = new_variables()
         own.run(variables.assign, self._variables_of(p.needs))
-        made = own.run(p.function, **given)
-        value = made
-        steps = getattr(made, "gen", made) if p.yields else None  # contextmanager keeps it in gen
-        has_steps = isinstance(steps, Generator | AsyncGenerator)
-        if has_steps:
-            value = self._step(steps, own)
-        elif inspect.iscoroutine(made):
-            value = self._run(made, own)
+        value, steps = self._make(p, given, own)
         changed = variables.changed_in(own)
         if p.scope == "session":
             scope.assigned[p.function] = changed
         else:
             variables.assign(changed)
-        if has_steps:
+        if steps is not None:
             own.run(running.set, None)
             # The exits are callbacks, so that the failure of one isn't raised inside of the others.
             scope.exits.callback(self._exit, steps, own, changed)
             scope.has_exits = True
         return value
+
+    def _enter_keyed(self, p: Provider, key: dict[str, Any], exits: contextlib.ExitStack) -> Any:
+        """Makes an object that all callers of its key share, so it sees no call."""
+        own = variables.snapshot()()
+        own.run(running.set, None)
+        value, steps = self._make(p, self._get_all(p.needs) | key, own)
+        if steps is not None:
+            exits.callback(self._step, steps, own, None)
+        return value
+
+    def _make(
+        self, p: Provider, given: dict[str, Any], own: contextvars.Context
+    ) -> tuple[Any, Any]:
+        """Gives a new object, and its generator or None."""
+        made = own.run(p.function, **given)
+        steps = getattr(made, "gen", made) if p.yields else None  # contextmanager keeps it in gen
+        if isinstance(steps, Generator | AsyncGenerator):
+            return self._step(steps, own), steps
+        return self._run(made, own) if inspect.iscoroutine(made) else made, None
 
     def _step(self, steps: Any, own: contextvars.Context, *default: None) -> Any:
         """Runs a resource's generator up to its yield, or to its end."""

@@ -23,6 +23,7 @@ from snakepit._api.tool import NAME, RESERVED, Cancel, Definition, DefinitionErr
 from snakepit._sessions import lateend
 from snakepit._tools import batchhints, calling, reading, uritemplate
 from snakepit._tools.cache import Cache
+from snakepit._tools.callresources import CallNeeds, key_defaults
 from snakepit._tools.hints import bare, has_factory
 from snakepit._tools.hooks import CLOSE, OPEN, RESTORE, Hook, signature_of
 from snakepit._tools.resources import Resources
@@ -33,6 +34,7 @@ if TYPE_CHECKING:
 
     from snakepit._api.context import Context
     from snakepit._sessions.session import Session
+    from snakepit._tools.provider import Provider
     from snakepit._tools.shape import Shape
     from snakepit._tools.signature import Signature
 
@@ -63,6 +65,8 @@ class Tool:
     """What the return hint says of a tuple that a batch gives."""
     options: frozenset[str] = frozenset()
     """The parameters that have one value for all calls of a batch."""
+    resources: CallNeeds | None = None
+    """What each call makes or borrows; None for nothing. The function gets its other resources."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,22 +143,25 @@ def make_tool(
     else:
         s = known
     _warn_of_hints(s)
-    _check_fit(d, s, options, in_session=any(p.scope == "session" for p in needs.values()))
+    used = resources.used_by(needs)
+    _check_fit(d, s, options, in_session=any(p.scope == "session" for p in used))
+    of_call = _call_needs(d, shape.reshaped(hints, needs), resources, needs, options)
     passing = calling.passing_of(function, shape, s, by_name=d.by_name)
     if passing.with_defaults & shape.left_out and s.leaves_out:
         shape = replace(shape, left_out=shape.left_out - passing.with_defaults)
         s = reading.signature_of(d.name, shape.reshaped(hints, needs))
     function = calling.adapted(passing.twin or function, shape, s, passing.by_place)
-    if needs:
-        function = resources.inject(function, needs, is_async=s.is_async)
+    if lasting := {name: p for name, p in needs.items() if not p.is_per_call()}:
+        function = resources.inject(function, lasting, is_async=s.is_async)
     if d.batch:
         s = replace(s, is_async=False)  # a thread gathers it, and waits for the event loop
         s = replace(s, whole_batch=batchhints.of_items(shape))
-    s = _with_annotations(s, d)
+    s = _with_annotations(s, d, used)
     s.result.media_type = str(dict(d.annotations).get("mime_type", ""))
     made = Tool(
         d.name, d.description, d.idempotent, d.cancel, function, s, d.timeout, d.batch, d.wait
     )
+    made = replace(made, resources=of_call)
     if d.batch:
         batchhints.warn(d, shape, hints)
         tuple_holds = batchhints.tuple_holds(batchhints.of_items(shape))
@@ -162,6 +169,27 @@ def make_tool(
     if d.cache:
         made = replace(made, cache=Cache(d.cache, d.ttl), signature=_with_factories(s))
     return replace(made, views=_views(d, hints)) if d.in_place else made
+
+
+def _call_needs(
+    d: Definition,
+    shape: Shape,
+    resources: Resources,
+    needs: dict[str, Provider],
+    options: frozenset[str],
+) -> CallNeeds | None:
+    """Finds what each call makes or borrows. shape has only the tool's arguments."""
+    providers = tuple(p for p in resources.used_by(needs) if p.is_per_call())
+    if not providers:
+        return None
+    defaults = key_defaults(d.name, providers, shape.parameters)
+    if d.batch and (lists := defaults.keys() - options):
+        msg = (
+            f"tool {d.name!r}: a batch has one key for a resource, so {min(lists)!r} must be one "
+            "value and not a list; calls with different values then get different batches"
+        )
+        raise DefinitionError(msg)
+    return CallNeeds(resources, {n: p for n, p in needs.items() if p in providers}, defaults)
 
 
 def _check_fit(d: Definition, s: Signature, options: frozenset[str], *, in_session: bool) -> None:
@@ -183,7 +211,7 @@ def _check_fit(d: Definition, s: Signature, options: frozenset[str], *, in_sessi
         raise batchhints.not_a_list(d.name, next(iter(s.checkers)))
 
 
-def _with_annotations(s: Signature, d: Definition) -> Signature:
+def _with_annotations(s: Signature, d: Definition, used: list[Provider]) -> Signature:
     """Puts the annotations into the input schema, which hosts of all versions pass on."""
     hints: dict[str, object] = dict(d.annotations)
     if s.required and hints.keys() & {"cron", "every"}:
@@ -191,6 +219,16 @@ def _with_annotations(s: Signature, d: Definition) -> Signature:
         raise DefinitionError(msg)
     if s.synonyms:
         hints["synonyms"] = s.synonyms
+    sent_as = {name: key for key, name in s.renamed.items()}
+    if keyed := [p.keyed for p in used if p.keyed is not None]:
+        hints["keys"] = [
+            {
+                "resource": k.name,
+                "arguments": [sent_as.get(n, n) for n in k.arguments],
+                "keep": k.keep,
+            }
+            for k in keyed
+        ]
     if not hints:
         return s
     schema = json.loads(s.input_schema) | {"x-snakepit": hints}
