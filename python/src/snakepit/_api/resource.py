@@ -86,8 +86,8 @@ def resource(
     A resource with a key takes the key's arguments and the worker's resources. Calls that want the
     same key wait for one load, and only they fail if it fails. No object ends while a call uses
     it, so a worker with several slots may have more than ``keep`` objects for a while. A worker
-    ends an old object before it loads a new one. For an ``async def`` tool, the load runs in
-    another thread.
+    ends an old object before it loads a new one. If the tool or the resource is ``async def``,
+    a cancel of the call doesn't interrupt the load.
 
     A function that yields may also have ``contextlib.contextmanager`` or ``asynccontextmanager``.
     The context variables that a session's resource sets are set in each call that takes the

@@ -164,7 +164,8 @@ class Resources:
         if declared.key:
             from snakepit._tools.keyedobjects import KeyedObjects  # noqa: PLC0415  few need it
 
-            p.keyed = KeyedObjects(name, declared, functools.partial(self._enter_keyed, p))
+            make = functools.partial(self._enter_keyed, p)
+            p.keyed = KeyedObjects(name, declared, make, is_async=shape.is_async)
         self._providers.append(p)
         return []
 
