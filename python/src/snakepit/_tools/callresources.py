@@ -162,7 +162,8 @@ class CallScope:
                 held = self._held.pop()
                 try:
                     if type(held) is _Lease:
-                        held.keyed.end(held.release())
+                        if evicted := held.release():
+                            held.keyed.end(evicted)
                     elif type(held) is GeneratorType:
                         _last(held, raised)
                     else:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
+import functools
 import logging
 import math
 import threading
@@ -13,6 +14,7 @@ from concurrent.futures import Future, ThreadPoolExecutor, wait
 from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import telemetry
+from snakepit._telemetry.recorder import Declaration, recorder
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -84,7 +86,10 @@ class KeyedObjects:
         # could all wait for an ``async def`` load that needs one of them.
         self._threads = ThreadPoolExecutor(declared.keep, thread_name_prefix=f"resource-{name}")
         about = "Calls that found the object for their key in their worker."
-        self._hits = telemetry.counter("resource_hits", description=about, labels=["resource"])
+        hits = Declaration("counter", "resource_hits", ("resource",), "", about)
+        # Without the checks of a public counter, which would take a third of a hit's time.
+        count = functools.partial(recorder.measure, hits, (name,), 1.0)
+        self._count_hit: Callable[[], None] = count if recorder.declare(hits) else recorder.drop
         about = "Loads of the object for a key, and how long they took."
         self._loads = telemetry.histogram(
             "resource_load", unit="s", description=about, labels=["resource", "outcome"]
@@ -100,7 +105,7 @@ class KeyedObjects:
                 return entry, True
             entry.users += 1
             self._entries.move_to_end(key)
-        self._hits.add(resource=self.name)
+        self._count_hit()
         return entry, False
 
     def _find(self, key: tuple[Any, ...]) -> Entry | None:

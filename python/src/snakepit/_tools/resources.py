@@ -165,7 +165,7 @@ class Resources:
             from snakepit._tools.keyedobjects import KeyedObjects  # noqa: PLC0415  few need it
 
             make = functools.partial(self._enter_keyed, p)
-            p.keyed = KeyedObjects(name, declared, make, is_async=shape.is_async)
+            p.keyed = KeyedObjects(name, declared, make, is_async=bool(shape.is_async))
         self._providers.append(p)
         return []
 

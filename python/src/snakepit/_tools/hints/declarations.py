@@ -81,7 +81,9 @@ def declared(hint: Any, default: Any) -> Declaration:
     sources = (type(part) for part in (default, *parts) if is_field(part))
     found.source = next((s.__name__ for s in sources if s.__name__ in ("Header", "Cookie")), "")
     if any(map(_is_dependency, (default, *parts))):
-        found.refusal = "nothing here runs its Depends(…); make the dependency a @resource"
+        found.refusal = (
+            "nothing here runs its Depends(…); make the dependency a @resource(scope='call')"
+        )
         found.set_default()
         found.plain = False
     return found
