@@ -4,7 +4,9 @@ import asyncio
 import datetime as dt
 import io
 import itertools
+import threading
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from types import MappingProxyType, ModuleType
 from typing import Annotated, Any
 from zoneinfo import ZoneInfo
@@ -351,3 +353,81 @@ def test_a_jobs_result_is_refused_in_the_worker_at_its_limit(name):
             tools.run_job(tools.call("plan"))
         assert len(made) <= 17
         assert len(tools.call("whole")) == 17 << 20
+
+
+class Parts(Adapter):
+    @tool
+    def split(self, ctx: Context, parts: list[dict[str, Any]]) -> list[str]:
+        try:
+            return ctx.submit_many("square", iter(parts), id="part", session=None)
+        except errors.Error as e:
+            return e.__notes__
+
+    @tool
+    async def split_in_loop(self, ctx: Context) -> list[str]:
+        with pytest.raises(RuntimeError, match=r"await ctx\.asubmit_many"):
+            ctx.submit_many("square", [])
+        return await ctx.asubmit_many("square", [{"n": 2}, {"n": 3}])
+
+    @tool
+    def square(self, n: int) -> int:
+        return n * n
+
+
+def test_many_jobs_are_stored_in_their_order_and_a_repeat_finds_them():
+    with Harness(Parts, session="ann") as tools:
+        for _ in range(2):
+            ids = tools.call("split", parts=[{"n": n} for n in range(1002)])
+            assert ids == [f"ann/part-{n}" for n in range(1002)] == [j.id for j in tools.jobs()]
+        assert tools.run_job(ids[-1]) == 1001**2
+        assert tools.call("split", parts=[]) == []
+        assert [tools.run_job(job) for job in tools.call("split_in_loop")] == [4, 9]
+
+
+def test_the_error_of_one_of_many_jobs_counts_those_that_are_stored():
+    with Harness(Parts) as tools:
+        [note] = tools.call("split", parts=[{"n": 1}, {"n": 2}, {"m": 3}, {"n": 4}])
+        assert "its first 2 jobs" in note
+        assert [job.id for job in tools.jobs()] == ["part-0", "part-1"]
+
+
+def test_a_large_one_of_many_jobs_is_sent_by_itself():
+    many = jobs.ManyJobs("t", [{}, {}, {"data": bytes(5 << 20)}, {}], {})
+    sizes = []
+    while request := many.next_request():
+        sizes.append(len(request["parts"]))
+        many.note({"ids": ["id"] * sizes[-1]})
+    assert sizes == [2, 1, 1]
+    with pytest.raises(TypeError, match="not one dict"):
+        jobs.ManyJobs("t", {"n": 1}, {})
+
+
+@pytest.mark.parametrize("most", [0, -1, True, 1.5, "3"])
+def test_max_running_is_a_positive_number(most):
+    with pytest.raises(DefinitionError, match="max_running is a number from 1"):
+        tool(name="t", max_running=most)(lambda: None)
+
+
+def test_a_job_waits_for_max_running_while_another_thread_runs_one():
+    begun, go = threading.Event(), threading.Event()
+
+    class Bounded(Adapter):
+        @tool
+        def split(self, ctx: Context) -> list[str]:
+            return ctx.submit_many("work", [{}, {}])
+
+        @tool(max_running=1)
+        def work(self) -> None:
+            begun.set()
+            go.wait()
+
+    with Harness(Bounded) as tools, ThreadPoolExecutor(2) as threads:
+        one, other = tools.call("split")
+        first = threads.submit(tools.run_job, one)
+        begun.wait()
+        second = threads.submit(tools.run_job, other)
+        with pytest.raises(TimeoutError):
+            second.result(timeout=0.05)
+        states = [job.state for job in tools.jobs()]
+        go.set()
+        assert (first.result(), second.result(), states) == (None, None, ["running", "queued"])

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     import logging
     import subprocess
     import threading
-    from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
+    from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
     from pathlib import Path
 
     from snakepit._api.children import Children
@@ -336,6 +336,56 @@ class Context:
         options.setdefault("session", self._session_id or None)
         job = await self._ask_jobs_async(jobs.submit_request(tool, arguments, options))
         return str(job["id"])
+
+    def submit_many(
+        self,
+        tool: str,
+        arguments: Iterable[Mapping[str, object]],
+        /,
+        **options: Unpack[jobs.JobOptions],
+    ) -> list[str]:
+        """Does what submit does for each of many arguments, with up to 1,000 jobs in one write.
+
+        The jobs are stored in their order. After an error the earlier ones stay, and a note of the
+        exception says how many those are.
+
+        Args:
+            tool: the tool of all the jobs.
+            arguments: a dict for each job.
+            options: as for submit, and for all the jobs. With ``id="part"`` their ids are
+                ``part-0``, ``part-1`` and so on, so a repeat finds the jobs that are stored.
+
+        Returns:
+            The jobs' ids, as callers know them.
+
+        Raises:
+            Error: as for submit.
+            RuntimeError: it would block this thread's event loop; use ``ctx.asubmit_many``.
+        """
+        if self._port.in_loop():
+            text = "ctx.submit_many would block the event loop: use await ctx.asubmit_many(…)"
+            raise RuntimeError(text)
+        options.setdefault("session", self._session_id or None)
+        many = jobs.ManyJobs(tool, arguments, options)
+        with many.counting():
+            while request := many.next_request():
+                many.note(self._ask_jobs(request))
+        return many.ids
+
+    async def asubmit_many(
+        self,
+        tool: str,
+        arguments: Iterable[Mapping[str, object]],
+        /,
+        **options: Unpack[jobs.JobOptions],
+    ) -> list[str]:
+        """Does what submit_many does, from an ``async def`` tool."""
+        options.setdefault("session", self._session_id or None)
+        many = jobs.ManyJobs(tool, arguments, options)
+        with many.counting():
+            while request := many.next_request():
+                many.note(await self._ask_jobs_async(request))
+        return many.ids
 
     def cancel_job(self, job_id: str) -> bool:
         """Cancels a job that a tool of this session has submitted. An ended job stays as it is.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import datetime as dt
+import itertools
 import numbers
 import os
 from collections.abc import AsyncIterable, Iterable, Iterator, Mapping
@@ -23,6 +24,9 @@ MICROSECOND: Final = dt.timedelta(microseconds=1)
 PRIORITIES: Final = {"low": -1, "normal": 0, "high": 1}
 
 _MAX_SECONDS: Final = 100 * 365 * 24 * 3600
+# A host stores about this much of one request.
+_MAX_PARTS: Final = 1000
+_MAX_PART_BYTES: Final = 4 << 20
 
 State = Literal["queued", "running", "done", "failed", "cancelled"]
 
@@ -130,6 +134,50 @@ def submit_request(
         msg = f"an option of the job has a wrong type: {e}"
         raise TypeError(msg) from None
     return {"op": "submit", "id": job_id, "job": msgspec.to_builtins(job, builtin_types=[bytes])}
+
+
+class ManyJobs:
+    """The requests that submit a job for each of some arguments."""
+
+    def __init__(
+        self, tool: str, arguments: Iterable[Mapping[str, object]], options: JobOptions
+    ) -> None:
+        if isinstance(arguments, Mapping):
+            raise TypeError("submit_many takes a list with a dict for each job, not one dict")
+        self.ids: list[str] = []
+        """Of the jobs that are stored."""
+        self._request = submit_request(tool, None, options) | {"op": "submit_many"}
+        self._arguments = iter(arguments)
+        self._parts: list[bytes] = []
+
+    def next_request(self) -> dict[str, Any] | None:
+        """Gives the request for the first jobs that aren't stored; None if all are."""
+        size = sum(map(len, self._parts))
+        room = _MAX_PARTS - len(self._parts) if size < _MAX_PART_BYTES else 0
+        for arguments in itertools.islice(self._arguments, room):
+            self._parts.append(_encoded(arguments))
+            size += len(self._parts[-1])
+            if size >= _MAX_PART_BYTES:
+                break
+        if not self._parts:
+            return None
+        # The last part may be as large as a request can be, so it then goes by itself.
+        parts = self._parts[:-1] if size > _MAX_PART_BYTES else self._parts
+        return self._request | {"parts": parts or self._parts, "first": len(self.ids)}
+
+    def note(self, answer: dict[str, Any]) -> None:
+        """Takes the host's answer, which has the ids of the request's first jobs."""
+        self.ids += answer["ids"]
+        self._parts = self._parts[len(answer["ids"]) :]
+
+    @contextlib.contextmanager
+    def counting(self) -> Iterator[None]:
+        """Adds to an error how many jobs are stored."""
+        try:
+            yield
+        except Exception as e:
+            e.add_note(f"submit_many had stored its first {len(self.ids)} jobs, and they stay")
+            raise
 
 
 def checked_id(job_id: object) -> str:

@@ -28,6 +28,7 @@ RESERVED: Final = "snakepit."
 _MAX_DESCRIPTION: Final = 4096
 _MAX_TITLE: Final = 256
 _MAX_TIMEOUT: Final = 100 * 365 * 24 * 3600.0
+_MAX_RUNNING: Final = 1_000_000
 _MAX_REMEMBERED: Final = 4096  # bounds the records of functions that are made in a loop
 
 _attributes: Final[set[str]] = set()
@@ -99,6 +100,7 @@ def tool(
     cron: str | None = None,
     zone: str | None = None,
     every: float | str | None = None,
+    max_running: int | None = None,
 ) -> Callable[[F], F]: ...
 
 
@@ -125,6 +127,7 @@ def tool(
     cron: str | None = None,
     zone: str | None = None,
     every: float | str | None = None,
+    max_running: int | None = None,
 ) -> F | Callable[[F], F]:
     """Makes a function or a method a tool, and returns it unchanged.
 
@@ -176,6 +179,8 @@ def tool(
             as long as the running code declares that. It runs once in a cluster.
         zone: the time zone of ``cron``, such as ``Europe/Berlin``; the default is UTC.
         every: an interval in place of ``cron``: seconds from 1 on, or a text like ``5m``.
+        max_running: how many of its stored jobs may run at once, on all nodes together. The others
+            wait. Calls aren't counted, and don't wait.
 
     Raises:
         DefinitionError: (a TypeError) the function can't be a tool; the message says why.
@@ -202,7 +207,8 @@ def tool(
                 open_world=open_world,
                 task=task or None,
             )
-            + _schedule(definition, cron, zone, every),
+            + _schedule(definition, cron, zone, every)
+            + _max_running(definition, max_running),
         )
         _set_mark(function, definition)
         _remember(function, definition)
@@ -362,6 +368,15 @@ def _schedule(
         "of at least a second in every"
     )
     raise DefinitionError(msg)
+
+
+def _max_running(tool: Definition, value: object) -> tuple[tuple[str, int], ...]:
+    if value is None:
+        return ()
+    if type(value) is not int or not 1 <= value <= _MAX_RUNNING:
+        msg = f"tool {tool.name!r}: max_running is a number from 1 to {_MAX_RUNNING}, not {value!r}"
+        raise DefinitionError(msg)
+    return (("max_running", value),)
 
 
 def _seconds(tool: Definition, option: str, value: float | str) -> float:

@@ -150,6 +150,8 @@ class StoredJob:
     """How many jobs it needs."""
     blocked_by: str
     """One of them, which has failed or was cancelled; may be empty."""
+    waits_for: str
+    """The limit that holds it back although it's due, and the cure; may be empty."""
     stopping: bool
     """The job is cancelled, and its tool hasn't stopped yet."""
     progress: Progress | None
@@ -179,6 +181,7 @@ class StoredJob:
         self.cron, self.zone = job.get("cron", ""), job.get("zone", "")
         self.run_of, self.needs = job.get("run_of", ""), job.get("needs", 0)
         self.blocked_by = job.get("blocked_by", "")
+        self.waits_for = job.get("waits_for", "")
         self.stopping = job.get("stopping", False)
         self.progress = _progress(job["progress"]) if job.get("progress") else None
         self.error = jobs.error_of(job.get("error"))

@@ -466,7 +466,8 @@ class Harness:
         """Runs a queued job now, once, in its session and as its caller, and gives its result.
 
         A repeating job is queued again afterwards. So is an idempotent job that has failed, where a
-        host would try it again.
+        host would try it again. While other threads run as many jobs of its tool as ``max_running``
+        allows, this waits.
 
         Raises:
             ConflictError: the job isn't queued, or waits for a job that it needs.
@@ -474,8 +475,17 @@ class Harness:
         """
         tools = self._toolbox.tools
         return self._job_store.run(
-            job_id, self._attempt, lambda name: name in tools and tools[name].idempotent
+            job_id,
+            self._attempt,
+            lambda name: name in tools and tools[name].idempotent,
+            self._max_running,
         )
+
+    def _max_running(self, name: str) -> int | None:
+        tool = self._toolbox.tools.get(name)
+        schema = msgspec.json.decode((tool and tool.signature.input_schema) or "{}")
+        most: int | None = schema.get("x-snakepit", {}).get("max_running")
+        return most
 
     def _check_job(self, job: SubmittedJob) -> None:
         tool = self._toolbox.tools.get(job.tool)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from collections import Counter
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
@@ -68,17 +69,18 @@ class JobStore:
     check: Callable[[SubmittedJob], None]
     """Raises the error by which a host would refuse a job."""
     records: dict[str, JobRecord] = field(default_factory=dict[str, JobRecord])
-    lock: threading.Lock = field(default_factory=threading.Lock)
+    lock: threading.Condition = field(default_factory=threading.Condition)
+    running: Counter[str] = field(default_factory=Counter[str])
+    """By tool. It also counts a job that was cancelled or replaced while it runs."""
 
     def serve(self, session: str, running: str, /, **request: Any) -> dict[str, Any]:
         """Answers a tool as the host's tool snakepit.jobs does. running is its own job's id."""
         job_id = f"{session}/{request['id']}" if session else request["id"]
         with self.lock:
+            if request["op"] == "submit_many":
+                return {"ids": self._submit_many(job_id, _submission(session, request), request)}
             if request["op"] == "submit":
-                given = msgspec.convert(request["job"], jobs.Submission)
-                needed = [_in_session(session, name) for name in given.needs]
-                submission = msgspec.structs.replace(given, needs=needed)
-                self._submit(job_id, submission, request["identity"])
+                self._submit(job_id, _submission(session, request), request["identity"])
             elif request["op"] == "cancel":
                 _cancel(self._find(job_id).job)
             elif request["op"] == "needed":
@@ -87,10 +89,21 @@ class JobStore:
         return {"id": job_id}
 
     def run(
-        self, job_id: str, attempt: Callable[[JobRecord], Any], is_idempotent: Callable[[str], bool]
+        self,
+        job_id: str,
+        attempt: Callable[[JobRecord], Any],
+        is_idempotent: Callable[[str], bool],
+        max_running: Callable[[str], int | None],
     ) -> Any:
-        """Makes one attempt of a queued job, and notes how it has ended."""
+        """Makes one attempt of a queued job once its tool has room, and notes how it has ended."""
+
+        def may_go_on() -> bool:
+            job = self._find(job_id).job
+            most = max_running(job.tool)
+            return job.state != "queued" or most is None or self.running[job.tool] < most
+
         with self.lock:
+            self.lock.wait_for(may_go_on)
             record = self._find(job_id)
             job = record.job
             if job.state != "queued":
@@ -99,6 +112,7 @@ class JobStore:
             self._check_needs(record)
             job.state, job.result, job.error = "running", None, None
             record.own_result = b""
+            self.running[job.tool] += 1
         end: jobs.State = "failed"
         try:
             job.result, end = attempt(record), "done"
@@ -109,7 +123,10 @@ class JobStore:
                 end = "queued"
             raise
         finally:
-            _end_attempt(job, end)
+            with self.lock:
+                _end_attempt(job, end)
+                self.running[job.tool] -= 1
+                self.lock.notify_all()
         return job.result
 
     def _check_needs(self, record: JobRecord) -> None:
@@ -135,6 +152,22 @@ class JobStore:
             raise errors.NotFoundError(text, reason="call_not_found")
         return self.records[job_id]
 
+    def _submit_many(
+        self, stem: str, shared: jobs.Submission, request: dict[str, Any]
+    ) -> list[str]:
+        """Stores the jobs before the first that is refused, and raises if there are none."""
+        ids: list[str] = []
+        for number, part in enumerate(request["parts"], request["first"]):
+            job_id, submission = f"{stem}-{number}", msgspec.structs.replace(shared, args=part)
+            try:
+                self._submit(job_id, submission, request["identity"])
+            except errors.Error:
+                if not ids:
+                    raise
+                break
+            ids.append(job_id)
+        return ids
+
     def _submit(self, job_id: str, submission: jobs.Submission, identity: str) -> None:
         job = _described(job_id, submission)
         self.check(job)
@@ -152,6 +185,11 @@ class JobStore:
             raise errors.InvalidArgumentsError(text)
         self.records.pop(job_id, None)
         self.records[job_id] = JobRecord(job, submission, identity, needs)
+
+
+def _submission(session: str, request: dict[str, Any]) -> jobs.Submission:
+    given = msgspec.convert(request["job"], jobs.Submission)
+    return msgspec.structs.replace(given, needs=[_in_session(session, n) for n in given.needs])
 
 
 def _in_session(session: str, job_id: str) -> str:
