@@ -61,7 +61,9 @@ type Config struct {
 	// refused lately, and hasn't run a job since. Neither blocks.
 	Refusal   func(pool, tool string) error
 	IsSuspect func(pool, tool string) bool
-	Log       hclog.Logger
+	// MaxRunning returns how many jobs of a tool may run on all nodes together; zero: any number. It doesn't block.
+	MaxRunning func(pool, tool string) int
+	Log        hclog.Logger
 }
 
 // Store keeps jobs, and hands each to Config.Run in its turn. It's safe for concurrent use.
@@ -95,6 +97,9 @@ type Store interface {
 type Jobs interface {
 	// Submit returns when the job is on disk. Errors: invalid_arguments for its plan, conflict, rate_limited.
 	Submit(ctx context.Context, job New) (jobwire.Job, error)
+	// SubmitMany stores the first of some jobs in their order with one sync, and returns how many. That is at least one, or else
+	// it fails as Submit does for the first job.
+	SubmitMany(ctx context.Context, jobs []New) (stored int, err error)
 	// Prepare checks a job for a program's own transaction. It doesn't ask the database, since that transaction may hold the last
 	// connection of a pooler. So the job's id and its needs are checked after the commit, and no quota refuses the job.
 	Prepare(job New) (jobwire.Prepared, error)
@@ -112,6 +117,8 @@ type Jobs interface {
 	// CancelAll gives the unfinished jobs that fit a filter the error why, and counts them.
 	CancelAll(ctx context.Context, filter Filter, why error) (int64, error)
 	Retry(ctx context.Context, id string) (jobwire.Job, error)
+	// RunNow makes the next run of a repeating job due now. It fails with conflict for any other job, and for one that runs.
+	RunNow(ctx context.Context, id string) (jobwire.Job, error)
 	// RetryAll retries the jobs that fit a filter with a state, the oldest first, and counts them.
 	RetryAll(ctx context.Context, filter Filter) (int64, error)
 	// Delete removes an ended job with its arguments, result and attempts, and returns it as it was. It fails with conflict for an
@@ -155,6 +162,9 @@ type Filter struct {
 	Spares func(jobwire.Job) bool
 }
 
+// Tool names a tool of a pool.
+type Tool struct{ Pool, Name string }
+
 // Census is what the store knew a moment ago.
 type Census struct {
 	jobwire.Summary
@@ -164,6 +174,9 @@ type Census struct {
 	HasBlocked bool                     // a job waits for one that has failed or was cancelled
 	Ended      map[jobwire.State]uint64 // by this process
 	Trouble    error                    // why the database can't be used; nil: it can
+
+	// RunningOf counts the running jobs of all nodes. Nobody changes the map.
+	RunningOf map[Tool]int
 
 	// DamagedFinished counts the finished jobs whose rows this process has found damaged. The store may have more.
 	DamagedFinished int

@@ -26,6 +26,7 @@ type View struct {
 	RunOf      string        `json:"run_of,omitempty" doc:"the repeating job of which it's a run"`
 	Needs      int           `json:"needs,omitempty" doc:"how many jobs it needs"`
 	BlockedBy  string        `json:"blocked_by,omitempty" doc:"one of them, which has failed or was cancelled"`
+	WaitsFor   string        `json:"waits_for,omitempty" doc:"the limit that holds a due job back, max_running or job_share, and the cure"`
 	IsStopping bool          `json:"stopping,omitempty" doc:"it's cancelled, and its tool hasn't stopped yet"`
 	Progress   *ProgressView `json:"progress,omitempty" doc:"the latest report of a running job, or how many of the jobs that it waits for have ended"`
 	Error      *FailureView  `json:"error,omitempty" doc:"the error of its latest attempt, or the refusal that it waits after"`
@@ -50,7 +51,7 @@ func (j Job) View() View {
 		ID: j.ID, State: j.State, Tool: j.Tool, Pool: j.Pool, Session: j.Session, Caller: j.Caller,
 		Created: Time(j.Created).UTC(), Due: Time(j.Due).UTC(), Ended: Time(j.Ended).UTC(), Attempt: j.Attempt, Attempts: j.Attempts,
 		Every: float64(j.Every) / 1e6, Cron: j.Cron, Zone: j.Zone, IsStopping: j.IsStopping,
-		RunOf: j.RunOf, Needs: j.Needs, BlockedBy: j.BlockedBy, Error: j.Error.view(),
+		RunOf: j.RunOf, Needs: j.Needs, BlockedBy: j.BlockedBy, WaitsFor: j.WaitsFor, Error: j.Error.view(),
 	}
 	if p := j.Progress; p != nil {
 		v.Progress = &ProgressView{Done: tooltypes.Finite(p.Done), Total: tooltypes.Finite(p.Total), Message: p.Message}

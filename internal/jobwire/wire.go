@@ -21,6 +21,9 @@ type Op string
 const (
 	// Submit stores Request.Job, and answers with a [Job] once that is on disk. Without an ID the host makes one.
 	Submit Op = "submit"
+	// SubmitMany stores Request.Job once for each of Request.Parts, for a tool. It stores the first of them, at least one, and
+	// answers with [Submitted]. The tool sends the others again, so an error is always that of a request's first part.
+	SubmitMany Op = "submit_many"
 	// Defer is Submit for a call that its door can make instead. It stores nothing, and answers with a [Job] without an ID,
 	// if the host has no store or a call has the id.
 	Defer Op = "defer"
@@ -40,6 +43,8 @@ const (
 	RetryAll  Op = "retry_all"
 	// Retry makes a failed or cancelled job due now, and answers with a [Job]. Any other job gives conflict.
 	Retry Op = "retry"
+	// RunNow makes the next run of a repeating job due now, and answers with a [Job]. Any other job gives conflict, as does one that runs.
+	RunNow Op = "run"
 	// Delete removes an ended job, and answers with the [Job] as it was. DeleteAll removes the ended jobs that fit a filter, and
 	// answers with a [Count]. Both give conflict for a job whose outcome another job still needs, and leave that job.
 	Delete    Op = "delete"
@@ -59,6 +64,10 @@ type Request struct {
 	Op  Op          `json:"op"`
 	ID  string      `json:"id,omitempty"`
 	Job *Submission `json:"job,omitempty"`
+
+	// Parts has the encoded arguments of each job of SubmitMany. Their ids are ID, a hyphen, and a number that counts from First.
+	Parts [][]byte `json:"parts,omitempty"`
+	First int64    `json:"first,omitempty"`
 
 	// WithNeeds has Cancel also cancel the jobs that the job needs.
 	WithNeeds bool `json:"with_needs,omitempty"`
@@ -150,6 +159,7 @@ type Job struct {
 	RunOf     string `json:"run_of,omitempty"`     // the repeating job of which it's a run that has ended
 	Needs     int    `json:"needs,omitempty"`      // how many jobs it needs
 	BlockedBy string `json:"blocked_by,omitempty"` // one of them, which has failed or was cancelled
+	WaitsFor  string `json:"waits_for,omitempty"`  // the limit that holds a due job back, and the cure
 
 	// Digest is equal for equal calls. IsDeferred says that [Defer] has stored the job.
 	Digest     uint64 `json:"digest,omitempty"`
@@ -167,6 +177,9 @@ type Job struct {
 	FirstRun   string `json:"-" msgpack:"-"` // the Run of its first attempt
 	OutcomeOf  string `json:"-" msgpack:"-"` // the Run whose outcome the job has; empty: it has none
 	HasFailed  bool   `json:"-" msgpack:"-"` // that outcome is an error
+	Ready      int64  `json:"-" msgpack:"-"` // from when a node may take it; zero: it isn't queued, or waits for another job
+	// HasMissedRun says that a repeating job is still due when its next run is too. Only jobstore.Jobs.Get sets it.
+	HasMissedRun bool `json:"-" msgpack:"-"`
 }
 
 // WithoutPrefix returns a job under the names that a caller with a prefix has for it.
@@ -212,6 +225,11 @@ type Page struct {
 type Total struct {
 	Jobs         int  `json:"jobs"`
 	IsLowerBound bool `json:"at_least,omitempty"` // counting has stopped early, so more may fit
+}
+
+// Submitted answers [SubmitMany].
+type Submitted struct {
+	IDs []string `json:"ids"`
 }
 
 // Count answers [CancelAll], [RetryAll] and [DeleteAll].

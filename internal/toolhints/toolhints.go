@@ -39,6 +39,8 @@ type Hints struct {
 	Cron  string  `json:"cron"`
 	Zone  string  `json:"zone"`
 	Every float64 `json:"every"`
+	// MaxRunning bounds the tool's running stored jobs on all nodes together; zero: nothing does.
+	MaxRunning int `json:"max_running"`
 
 	Kind      Kind   `json:"kind"`
 	URI       string `json:"uri"`       // of a resource: its address, or a template of RFC 6570

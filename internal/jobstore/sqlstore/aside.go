@@ -2,6 +2,7 @@ package sqlstore
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -9,6 +10,7 @@ import (
 
 // asidePrefix and a tool's name make the party of that tool's jobs which had their turn while the tool was refused. They
 // wait there as one, so that their number costs the other jobs of their callers nothing. They go back once the tool works.
+// The due jobs of a tool with max_running always wait in that party; see maxrunning.go.
 const asidePrefix = "\x01"
 
 // tendAside has the turn of a party that stands aside, and reports false if that party's first jobs are to try their tool.
@@ -20,7 +22,7 @@ func (c *change) tendAside(ctx context.Context, t turn) (isDone bool, err error)
 	if why := c.store.cfg.Refusal(t.pool, tool); why != nil {
 		return true, c.putOff(ctx, t, c.now+errdefs.Of(why).RetryAfter.Microseconds()+1)
 	}
-	if c.store.cfg.IsSuspect(t.pool, tool) {
+	if c.store.cfg.IsSuspect(t.pool, tool) || c.isBounded(t.pool, tool) {
 		return false, nil
 	}
 	jobs, err := c.firstReady(ctx, t)
@@ -28,6 +30,9 @@ func (c *change) tendAside(ctx context.Context, t turn) (isDone bool, err error)
 		c.remember(j)
 		j.party, j.Party, j.Error = j.Party, "", nil
 		c.put(j)
+	}
+	if len(jobs) > 0 && err == nil {
+		err = c.forgetRanks(ctx, t)
 	}
 	return len(jobs) > 0 || err != nil, err
 }
@@ -37,19 +42,29 @@ func (c *change) firstReady(ctx context.Context, t turn) ([]job, error) {
 }
 
 func (c *change) mustStandAside(j job) bool {
-	return j.unreadable == nil && j.party != asidePrefix+j.Tool && c.store.cfg.Refusal(j.pool, j.Tool) != nil
+	if j.unreadable != nil || j.party == asidePrefix+j.Tool {
+		return false
+	}
+	return c.isBounded(j.pool, j.Tool) || c.store.cfg.Refusal(j.pool, j.Tool) != nil
 }
 
-// setAside takes the jobs of refused tools from among a party's first ones. The party keeps its turn.
+// setAside takes the jobs of refused and of bounded tools from among a party's first ones. The party keeps its turn.
 func (c *change) setAside(ctx context.Context, t turn) error {
 	jobs, err := c.firstReady(ctx, t)
-	for _, j := range jobs {
-		if c.mustStandAside(j) {
-			c.remember(j)
-			j.party, j.Party = asidePrefix+j.Tool, j.party
-			j.Error = failureOf(c.store.cfg.Refusal(j.pool, j.Tool))
-			c.put(j)
-		}
+	if err != nil {
+		return err
 	}
-	return err
+	jobs = slices.DeleteFunc(jobs, func(j job) bool { return !c.mustStandAside(j) })
+	if err := c.rank(ctx, t, jobs); err != nil {
+		return err
+	}
+	for _, j := range jobs {
+		c.remember(j)
+		j.party, j.Party = asidePrefix+j.Tool, j.party
+		if why := c.store.cfg.Refusal(j.pool, j.Tool); why != nil {
+			j.Error = failureOf(why)
+		}
+		c.put(j)
+	}
+	return c.flush(ctx)
 }

@@ -20,6 +20,7 @@ type census struct {
 	oldestPool string
 	unreadable int64
 	hasBlocked bool
+	runningOf  map[jobstore.Tool]int
 	ended      map[jobwire.State]uint64
 	readErr    error // of the latest summary or heartbeat
 	writeErr   error // of the latest transaction
@@ -73,7 +74,7 @@ func (s *store) Census() jobstore.Census {
 	defer s.census.mu.Unlock()
 	return jobstore.Census{
 		Summary: s.census.summary, OldestPool: s.census.oldestPool, Unreadable: s.census.unreadable, HasBlocked: s.census.hasBlocked,
-		DamagedFinished: damaged, Ended: maps.Clone(s.census.ended), Trouble: cmp.Or(s.census.damage, s.census.readErr, s.census.writeErr),
+		RunningOf: s.census.runningOf, DamagedFinished: damaged, Ended: maps.Clone(s.census.ended), Trouble: cmp.Or(s.census.damage, s.census.readErr, s.census.writeErr),
 	}
 }
 
@@ -149,6 +150,16 @@ func (s *store) refuseAway() error {
 		return s.census.damage
 	}
 	return s.census.readErr
+}
+
+func (s *store) countRunning(running []job) {
+	counts := map[jobstore.Tool]int{}
+	for _, j := range running {
+		counts[jobstore.Tool{Pool: j.pool, Name: j.Tool}]++
+	}
+	s.census.mu.Lock()
+	defer s.census.mu.Unlock()
+	s.census.runningOf = counts
 }
 
 func (s *store) countEnded(states []jobwire.State) {

@@ -174,7 +174,11 @@ func (c *change) withID(id string) job { return c.known[c.seqOf[id]] }
 func (c *change) put(j job) {
 	former := c.forget(j.seq)
 	if j.state != jobwire.Queued {
+		j = j.outOfToolsParty()
 		j.ready = 0
+	}
+	if j.state != jobwire.Running {
+		c.freeRoomOf(former)
 	}
 	j.WasLost = (j.WasLost || j.Lost != 0) && j.Serial == former.Serial
 	if j.state != jobwire.Running {
@@ -195,7 +199,9 @@ func (c *change) put(j job) {
 }
 
 func (c *change) remove(j job) {
-	c.noteMove(c.forget(j.seq), job{})
+	former := c.forget(j.seq)
+	c.noteMove(former, job{})
+	c.freeRoomOf(former)
 	if j.HistorySize > 0 || j.Needs.Total > 0 {
 		c.unwritten.history = append(c.unwritten.history, j.seq)
 	}

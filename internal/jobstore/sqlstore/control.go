@@ -131,6 +131,30 @@ func (c *change) retry(j job) error {
 	return nil
 }
 
+// RunNow implements jobstore.Jobs. The runs after this one keep their times.
+func (s *store) RunNow(ctx context.Context, id string) (jobwire.Job, error) {
+	return s.changeExisting(ctx, id, (*change).runNow)
+}
+
+func (c *change) runNow(j job) error {
+	switch {
+	case j.unreadable != nil:
+		return errDamagedRow()
+	case !j.repeats() || !j.isUnfinished():
+		e := errdefs.New(errdefs.Conflict, "the job is no schedule that goes on, so no run was started")
+		e.Hint = "retry a failed or cancelled job, or submit the job anew with replace"
+		return e
+	case j.state == jobwire.Running:
+		e := errdefs.New(errdefs.Conflict, "the schedule is running now, and its runs don't overlap, so no further run was started")
+		e.Hint = "ask again when this run has ended"
+		return e
+	case j.at > c.now:
+		c.leaveQueue(j)
+		c.queue(j, c.now)
+	}
+	return nil
+}
+
 // inLineOfSchedule gives a run and its repeating job their common line, which an earlier version hasn't stored.
 func (c *change) inLineOfSchedule(run job) job {
 	if run.RunOf == "" || run.Session != "" {

@@ -63,6 +63,7 @@ type detail struct {
 	Yields     bool `json:"yields,omitempty"`
 
 	Party string `json:"party,omitempty"` // its own, while it stands aside
+	Rank  int64  `json:"rank,omitempty"`  // its place among the jobs of a tool with max_running, until it has used an attempt
 
 	Attempt  int               `json:"attempt,omitempty"`
 	Refusals int               `json:"refusals,omitempty"` // in a row
@@ -176,7 +177,7 @@ func (j job) describe() jobwire.Job {
 		Attempt: j.Attempt, Attempts: j.Plan.Attempts, Every: j.Plan.Every, Cron: j.Plan.Cron, Zone: j.Plan.Zone,
 		IsStopping: j.Stop != nil, Progress: j.Progress, Error: j.Error,
 		IsDeclared: j.IsDeclared, Yields: j.Yields, Run: j.attemptName(), FirstRun: j.nameOfAttempt(0),
-		Digest: j.Digest, IsDeferred: j.IsDeferred, RunOf: j.RunOf, Needs: j.Needs.Total,
+		Digest: j.Digest, IsDeferred: j.IsDeferred, RunOf: j.RunOf, Needs: j.Needs.Total, Ready: j.ready,
 	}
 	if j.unreadable != nil {
 		d.Error = failureOf(errDamagedRow())

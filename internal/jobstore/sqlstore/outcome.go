@@ -44,6 +44,8 @@ func (c *change) giveBack(j job, refusal error) {
 	if refusal != nil {
 		j.Refusals++
 		j.ready, j.Error = c.now+pauseAfterRefusals(j.Refusals, refusal).Microseconds(), failureOf(refusal)
+	} else if j.Rank != 0 {
+		j.party, j.Party, j.ready = asidePrefix+j.Tool, j.party, j.Rank
 	}
 	c.put(j)
 }
@@ -78,7 +80,7 @@ func (c *change) useAttempt(j job, o jobstore.Outcome) {
 	} else {
 		j.Crashes = 0
 	}
-	next := j.Plan.after(max(earliest, j.at))
+	next := j.Plan.after(max(earliest, j.at, j.Plan.First-1)) // A run on request may precede the first one.
 	switch {
 	case goesOn && o.Verdict == jobstore.Ended && o.Err != nil && j.Attempt < j.Plan.Attempts:
 		j.Serial, j.Error = j.Serial+1, failureOf(o.Err)
@@ -98,7 +100,7 @@ func (c *change) useAttempt(j job, o jobstore.Outcome) {
 }
 
 func (c *change) queue(j job, due int64) {
-	j.state, j.at, j.ready, j.Refusals = jobwire.Queued, due, due, 0
+	j.state, j.at, j.ready, j.Refusals, j.Rank = jobwire.Queued, due, due, 0, 0
 	c.put(j)
 }
 

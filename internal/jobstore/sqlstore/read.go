@@ -16,7 +16,12 @@ const firstLook = 10 * time.Millisecond
 func (s *store) Get(ctx context.Context, id string) (jobwire.Job, error) {
 	j, err := s.find(ctx, id)
 	j.IsDeferred = j.IsDeferred && !s.isOnlyRecord(j, s.clock.now()) // Its key is free.
-	return j.describe(), err
+	d := j.describe()
+	if now := s.clock.now(); j.repeats() && j.state == jobwire.Queued && j.at <= now {
+		next := j.Plan.after(j.at)
+		d.HasMissedRun = next != 0 && next <= now
+	}
+	return d, err
 }
 
 // find also has a job that a program has just committed.

@@ -37,6 +37,7 @@ type rig struct {
 	stop   func()
 
 	refused  atomic.Pointer[string] // the tool whose jobs wait
+	bound    atomic.Int64           // the max_running of the tool bounded
 	failed   sync.Map               // by id: whether the latest failure was final
 	released sync.Map               // the set of attempts
 }
@@ -64,7 +65,8 @@ func newRig(t *testing.T, server *testpostgres.Server) *rig {
 		Release: func(_ context.Context, attempt string) { r.released.Store(attempt, true) }, Refusal: r.refusal,
 		IsSuspect: func(pool, tool string) bool { return r.refusal(pool, tool) != nil },
 		RecordTTL: time.Hour, Failed: func(job jobwire.Job, _ error, isFinal bool) { r.failed.Store(job.ID, isFinal) },
-		Limits: func() map[string]int { return map[string]int{"p": int(r.room.Load())} },
+		MaxRunning: r.maxRunning,
+		Limits:     func() map[string]int { return map[string]int{"p": int(r.room.Load())} },
 	}
 	if server != nil {
 		r.driver, r.cfg.URL = postgres.Driver(), server.URL()
@@ -78,6 +80,13 @@ func (r *rig) refusal(_, tool string) error {
 		return nil
 	}
 	return &errdefs.Error{Reason: errdefs.ToolNotFound, Message: "it's missing", RetryAfter: 50 * time.Millisecond}
+}
+
+func (r *rig) maxRunning(_, tool string) int {
+	if tool != bounded {
+		return 0
+	}
+	return int(r.bound.Load())
 }
 
 func (r *rig) hold(ctx context.Context, run jobstore.Run) jobstore.Outcome {

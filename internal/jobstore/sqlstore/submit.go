@@ -75,17 +75,53 @@ func (s *store) Submit(ctx context.Context, n jobstore.New) (jobwire.Job, error)
 	}
 }
 
-func (s *store) submit(ctx context.Context, r record) (jobwire.Job, error) {
-	store := func(ctx context.Context, c *change) (job, error) {
-		found, err := c.check(r)
-		switch {
-		case err != nil:
-			return found, err
-		case found.exists():
-			return c.renew(found, r), nil
+// SubmitMany implements jobstore.Jobs. It leaves a first job that can't be stored at once to Submit.
+func (s *store) SubmitMany(ctx context.Context, jobs []jobstore.New) (stored int, err error) {
+	st, records := stepOfFirst(jobs, s.clock.now())
+	var count int
+	st.apply = func(ctx context.Context, c *change) error {
+		for count = 0; count < len(records) && !c.hasInbox; count++ {
+			_, err := c.submit(ctx, records[count])
+			var refusal *errdefs.Error
+			if errors.As(err, &refusal) {
+				break
+			}
+			if err != nil {
+				return err
+			}
 		}
-		return c.add(ctx, r)
+		return nil
 	}
+	if err := s.write(ctx, st); err != nil {
+		return 0, err
+	}
+	if count > 0 {
+		return count, nil
+	}
+	if _, err := s.Submit(ctx, jobs[0]); err != nil {
+		return 0, err
+	}
+	return 1, nil
+}
+
+// stepOfFirst returns the records of the jobs before the first with a wrong plan, and a step that reads what they need.
+func stepOfFirst(jobs []jobstore.New, now int64) (st *step, records []record) {
+	st = &step{}
+	for _, n := range jobs {
+		r, err := recordOf(n, now)
+		if err != nil {
+			break
+		}
+		records = append(records, r)
+		st.ids, st.owners, st.size = append(append(st.ids, r.ID), r.Needs...), append(st.owners, r.Owner), st.size+len(r.Call)
+	}
+	slices.Sort(st.ids)
+	st.ids, st.owners = slices.Compact(st.ids), slices.Compact(st.owners)
+	return st, records
+}
+
+func (s *store) submit(ctx context.Context, r record) (jobwire.Job, error) {
+	store := func(ctx context.Context, c *change) (job, error) { return c.submit(ctx, r) }
 	inboxFirst := errdefs.New(errdefs.Internal, "the inbox has earlier jobs")
 	stored, err := s.changeJob(ctx, r.step(), func(ctx context.Context, c *change) (job, error) {
 		if c.hasInbox {
@@ -100,6 +136,17 @@ func (s *store) submit(ctx context.Context, r record) (jobwire.Job, error) {
 		return jobwire.Job{}, err
 	}
 	return s.changeJob(ctx, r.step(), store)
+}
+
+func (c *change) submit(ctx context.Context, r record) (job, error) {
+	found, err := c.check(r)
+	switch {
+	case err != nil:
+		return found, err
+	case found.exists():
+		return c.renew(found, r), nil
+	}
+	return c.add(ctx, r)
 }
 
 // check returns the job that a record repeats, or refuses the record.

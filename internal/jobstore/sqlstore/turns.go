@@ -134,9 +134,33 @@ func (c *change) takeTurn(ctx context.Context, t turn, n int) ([]job, error) {
 	if isDone, err := c.tendAside(ctx, t); isDone {
 		return nil, err
 	}
+	n, err := c.withinMaxRunning(ctx, t, n)
+	if err != nil {
+		return nil, err
+	}
+	if n <= 0 {
+		return nil, c.putOff(ctx, t, c.now+fullLook.Microseconds())
+	}
+	jobs, err := c.firstWithCalls(ctx, t, n+1)
+	if err != nil {
+		return nil, err
+	}
+	if later := slices.IndexFunc(jobs, func(j job) bool { return j.ready > c.now }); later >= 0 {
+		n = min(n, later)
+	}
+	if first := jobs[:min(n, len(jobs))]; slices.ContainsFunc(first, c.mustStandAside) {
+		return c.takeBesideAside(ctx, t, first)
+	}
+	if n >= len(jobs) {
+		return jobs, c.endTurns(ctx, t)
+	}
+	return jobs[:n], c.putOff(ctx, t, max(jobs[n].ready, c.now+1))
+}
+
+// firstWithCalls returns a party's first jobs, each with its call if that is small.
+func (c *change) firstWithCalls(ctx context.Context, t turn, most int) (jobs []job, err error) {
 	const query = "SELECT " + jobColumns + `, (SELECT bytes FROM snakepit.call c WHERE c.seq = j.seq AND length(bytes) < 4096)
 		FROM snakepit.job j WHERE pool = ? AND party = ? AND ready > 0 ORDER BY ready, seq LIMIT ?`
-	var jobs []job
 	scan := func(rows Row) error {
 		var call []byte
 		j, err := scanJob(rows, &call)
@@ -144,20 +168,25 @@ func (c *change) takeTurn(ctx context.Context, t turn, n int) ([]job, error) {
 		jobs = append(jobs, j)
 		return err
 	}
-	if err := c.each(ctx, scan, query, t.pool, t.party, n+1); err != nil {
+	err = c.each(ctx, scan, query, t.pool, t.party, most)
+	return jobs, err
+}
+
+// takeBesideAside returns those of a party's first jobs that needn't stand aside. Otherwise a steady flow of jobs that must
+// would hold them up.
+func (c *change) takeBesideAside(ctx context.Context, t turn, first []job) ([]job, error) {
+	first = slices.DeleteFunc(first, c.mustStandAside)
+	if err := c.setAside(ctx, t); err != nil {
 		return nil, err
 	}
-	if later := slices.IndexFunc(jobs, func(j job) bool { return j.ready > c.now }); later >= 0 {
-		n = min(n, later)
-	}
-	if slices.ContainsFunc(jobs[:min(n, len(jobs))], c.mustStandAside) {
-		return nil, c.setAside(ctx, t)
-	}
-	if n >= len(jobs) {
-		delete(c.woken, t)
-		return jobs, c.exec(ctx, "DELETE FROM snakepit.turn WHERE pool = ? AND party = ?", t.pool, t.party)
-	}
-	return jobs[:n], c.putOff(ctx, t, max(jobs[n].ready, c.now+1))
+	hasMoved := func(j job) bool { return c.known[j.seq].exists() && c.known[j.seq].party != t.party } // Its tool was refused meanwhile.
+	return slices.DeleteFunc(first, hasMoved), nil
+}
+
+// endTurns forgets a party that has no further job.
+func (c *change) endTurns(ctx context.Context, t turn) error {
+	delete(c.woken, t)
+	return cmp.Or(c.exec(ctx, "DELETE FROM snakepit.turn WHERE pool = ? AND party = ?", t.pool, t.party), c.forgetRanks(ctx, t))
 }
 
 func (c *change) putOff(ctx context.Context, t turn, ready int64) error {

@@ -35,6 +35,7 @@ func (s *store) keepUp(ctx context.Context) {
 	if err != nil {
 		return
 	}
+	s.countRunning(running)
 	for _, j := range running {
 		if j.Stop != nil {
 			s.held.stop(j.run())

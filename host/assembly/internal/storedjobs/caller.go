@@ -107,7 +107,7 @@ func (l *Layer) view(c caller, j jobwire.Job) jobwire.Job {
 	if c.worker != nil { // The tool reads the job, not the tool's caller.
 		reader = identity.Local
 	}
-	j.Error = l.failureFor(reader, j)
+	j.Error, j.WaitsFor = l.failureFor(reader, j), l.waitsFor(j)
 	return j.WithoutPrefix(c.prefix)
 }
 

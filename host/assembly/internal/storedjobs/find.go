@@ -33,7 +33,7 @@ func (l *Layer) Find(ctx context.Context, r driver.Request) (jobs.Reader, error)
 		return nil, err
 	}
 	if op.GivesState() {
-		job.Error = l.failureFor(r.Identity, job)
+		job.Error, job.WaitsFor = l.failureFor(r.Identity, job), l.waitsFor(job)
 		return func(context.Context, func(driver.Message) error) ([]byte, error) { return stateOf(job).Encode(), nil }, nil
 	}
 	view := l.resultViewOf(r, job)

@@ -64,6 +64,7 @@ type Layer struct {
 	lookups   jobs.Lookups
 	shares    shares
 	pauses    pauses
+	bounds    bounds
 	schemas   schemas
 	concealed *conceal.Log
 	started   time.Time
@@ -72,7 +73,7 @@ type Layer struct {
 
 	hasUnusedFile bool // the data directory has a store that this host doesn't run
 
-	scheduleWarnings atomic.Pointer[[]string]
+	scheduleWarnings, missedRuns atomic.Pointer[[]string]
 
 	isStopping atomic.Bool
 	heldPools  atomic.Pointer[[]string]
@@ -179,10 +180,14 @@ func (l *Layer) Warnings() (all []string) {
 	if census.Paused != "" {
 		all = append(all, census.Paused+": `snakepit jobs` lists them, and `snakepit jobs resume` lets them run")
 	}
-	if warnings := l.scheduleWarnings.Load(); warnings != nil {
-		all = append(all, *warnings...)
+	return slices.Concat(all, loadTexts(&l.scheduleWarnings), loadTexts(&l.missedRuns), l.pauses.warnings())
+}
+
+func loadTexts(p *atomic.Pointer[[]string]) []string {
+	if texts := p.Load(); texts != nil {
+		return *texts
 	}
-	return append(all, l.pauses.warnings()...)
+	return nil
 }
 
 // Snapshot copies the store to a new file, if it's one of this host's data directory. It fails with
@@ -305,7 +310,7 @@ func (l *Layer) tryOpening(ctx context.Context) (jobstore.Store, error) {
 	joining, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()
 	cfg := l.cfg.Store
-	cfg.Limits, cfg.Run, cfg.Release = l.limits, l.attempt, l.release
+	cfg.Limits, cfg.MaxRunning, cfg.Run, cfg.Release = l.limits, l.maxRunning, l.attempt, l.release
 	cfg.Refusal, cfg.IsSuspect, cfg.Failed = l.pauses.refusal, l.pauses.isSuspect, (&failureLog{log: cfg.Log}).note
 	for cfg.Owner = l.cfg.Owner(); cfg.Owner == ""; cfg.Owner = l.cfg.Owner() {
 		if !sleep.For(joining, 20*time.Millisecond) {

@@ -117,6 +117,7 @@ func (l *Layer) KeepSchedules(ctx context.Context) {
 			k.warn(k.keep(ctx, own))
 			seen, looked = own, time.Now()
 		}
+		l.noteMissedRuns(ctx, slices.Sorted(maps.Keys(own)))
 	}
 }
 

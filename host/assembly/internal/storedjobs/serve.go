@@ -45,7 +45,7 @@ func (l *Layer) ServeWorker(ctx context.Context, pool, caller string, inv driver
 	if err != nil {
 		return nil, err
 	}
-	if !slices.Contains([]jobwire.Op{jobwire.Submit, jobwire.Get, jobwire.Cancel, jobwire.ReadNeeded}, req.Op) {
+	if !slices.Contains([]jobwire.Op{jobwire.Submit, jobwire.SubmitMany, jobwire.Get, jobwire.Cancel, jobwire.ReadNeeded}, req.Op) {
 		return nil, errdefs.New(errdefs.PermissionDenied, "a tool may only submit, get and cancel jobs, and read those that its job needs")
 	}
 	if req.Job != nil {
@@ -80,6 +80,8 @@ func (l *Layer) act(ctx context.Context, r request) (any, error) {
 	switch r.Op {
 	case jobwire.Submit, jobwire.Prepare:
 		return l.submit(ctx, r)
+	case jobwire.SubmitMany:
+		return l.submitMany(ctx, r)
 	case jobwire.Defer:
 		return l.deferCall(ctx, r)
 	case jobwire.Get:
@@ -95,6 +97,8 @@ func (l *Layer) act(ctx context.Context, r request) (any, error) {
 		return l.onJob(ctx, r, l.cancelBy(jobstore.Store.Cancel))
 	case jobwire.Retry:
 		return l.onJob(ctx, r, l.retryFor(r.caller))
+	case jobwire.RunNow:
+		return l.onJob(ctx, r, l.runNowFor(r.caller))
 	case jobwire.List:
 		return l.list(ctx, r)
 	case jobwire.Summarize:
@@ -162,6 +166,20 @@ func (l *Layer) retryFor(who caller) jobAction {
 			return jobwire.Job{}, err
 		}
 		return store.Retry(ctx, id)
+	}
+}
+
+// runNowFor needs the caller's right to call the job's tool.
+func (l *Layer) runNowFor(who caller) jobAction {
+	return func(store jobstore.Store, ctx context.Context, id string) (jobwire.Job, error) {
+		job, err := store.Get(ctx, id)
+		if err != nil {
+			return job, err
+		}
+		if err := l.admitAgain(who, job); err != nil {
+			return jobwire.Job{}, err
+		}
+		return store.RunNow(ctx, id)
 	}
 }
 

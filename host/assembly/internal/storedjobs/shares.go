@@ -159,6 +159,23 @@ func (s *shares) hold(job jobwire.Job, id string) (end func(hasRun bool)) {
 	}
 }
 
+// windowStart returns when the pools' sizes were last read.
+func (s *shares) windowStart() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.since
+}
+
+// fullSize returns the size of a pool's share on this node, if jobs have all of it; otherwise zero.
+func (s *shares) fullSize(pool string) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if p := s.byPool[pool]; p != nil && len(p.slots) >= p.size {
+		return p.size
+	}
+	return 0
+}
+
 // occupy gives a slot to a call that may be running already, also beyond the share.
 func (s *shares) occupy(pool, id string) (free func()) {
 	s.change(pool, func(p *share) { p.slots[id]++ })
