@@ -244,3 +244,24 @@ func TestRecordsFiltersAndNeedsByHTTPAndTheCommandLine(t *testing.T) {
 	d.wantOutput(t, "jobs delete b", "deleted job=b")
 	d.wantOutput(t, "jobs delete --tool need", "deleted jobs=1")
 }
+
+func TestDoorsRunAScheduleNowAndSayWhyAJobWaits(t *testing.T) {
+	t.Parallel()
+	d := choreDoors(t)
+	shop, other := d.token(t, "shop"), d.token(t, "other")
+	d.want(t, shop, `POST /v1/jobs {"tool": "user", "id": "hourly", "every": "1h", "after": "1h"}`, "", "202")
+	d.want(t, other, "POST /v1/jobs/shop%2Fhourly/run", "", "404")
+	d.want(t, shop, "POST /v1/jobs/hourly/run", "", `202…"id":"hourly"`)
+	d.wantOutput(t, "result shop/hourly", "Ann")
+
+	d.wantOutput(t, "submit wait --id w")
+	eventually(t, "the long job runs", func() bool { return strings.Contains(d.must(t, "jobs", "--state", "running"), "3/10") })
+	d.wantFailure(t, "conflict", "jobs", "run", "w")
+	d.wantOutput(t, "jobs run shop/hourly", "queued job=shop/hourly")
+	eventually(t, "the list has the cure", func() bool {
+		return strings.Contains(d.must(t, "jobs"), "waits for job_share: its pool runs 1 job at a time; raise job_share or pool_size")
+	})
+	d.wantOutput(t, "jobs show shop/hourly", "waits for", "job_share")
+	d.want(t, shop, "GET /v1/jobs?state=queued", "", `200…"waits_for":"job_share`)
+	d.wantOutput(t, "jobs cancel w")
+}

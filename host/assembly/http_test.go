@@ -34,7 +34,7 @@ var leastRoles = map[access.Role][]string{
 		"POST /v1/tools/{tool}", "POST /v1/pools/{pool}/tools/{tool}", "GET /v1/results/{id}", "DELETE /v1/sessions/{session}", "/mcp",
 		"GET /v1/tools/{tool}", "GET /v1/pools/{pool}/tools/{tool}", "GET /v1/jobs/{id}", "DELETE /v1/jobs/{id}",
 		"/v1/tools/{tool}", "/v1/pools/{pool}/tools/{tool}", "POST /v1/jobs", "GET /v1/jobs",
-		"DELETE /v1/jobs", "POST /v1/jobs/retry", "GET /v1/jobs/{id}/record", "POST /v1/jobs/{id}/retry", "DELETE /v1/jobs/{id}/with-needs",
+		"DELETE /v1/jobs", "POST /v1/jobs/retry", "GET /v1/jobs/{id}/record", "POST /v1/jobs/{id}/retry", "POST /v1/jobs/{id}/run", "DELETE /v1/jobs/{id}/with-needs",
 		"POST /v1/jobs/delete", "DELETE /v1/jobs/{id}/record", "Host/EraseSessions", "POST /v1/erasures",
 		"Host/Call", "Host/Stream", "Host/CloseSession", "Host/CopySession", "POST /v1/sessions/{session}/copy",
 	},

@@ -53,7 +53,7 @@ test("the list says what each job is doing, and fits the window", async () => {
   assert.match(await row("shop/slow").innerText(), /runs now\s+1 of 1\s+3 of 10\n+4 <i>/);
   assert.match(await row("shop/summary").innerText(), /waits for 121 jobs[^]*blocked by shop\/<b>/);
   assert.match(await row("schedule:default:reindex").innerText(), /next \d{4}-\d\d-\d\d 03:00:00 Asia\/Tokyo/);
-  assert.equal(await row("schedule:default:reindex").getByRole("button").count(), 0);
+  assert.deepEqual(await row("schedule:default:reindex").getByRole("button").allInnerTexts(), ["Run now"]);
   await checkAtBothWidths("list");
 });
 
@@ -185,6 +185,10 @@ test("a schedule has its last runs, and each run its own lines", async () => {
   await open({ id: "schedule:default:reindex" });
   await see("03:00:00 Asia/Tokyo");
   assert.equal(await page.getByRole("button", { name: /^Cancel/ }).count(), 0);
+  await press("button", "Run now schedule:default:reindex");
+  await page.locator("dialog").getByRole("button", { name: "Run now" }).click();
+  await section("Last runs").getByRole("link", { name: /^schedule:default:reindex@/ }).waitFor();
+  await see("03:00:00 Asia/Tokyo");
 });
 
 test("a record has a long error whole, and only its own printed lines", async () => {

@@ -42,7 +42,8 @@ run of a repeating job that has ended is a job, whose id begins with that job's 
 	}, func(ctx context.Context, _ []string) error {
 		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error { return p.jobs(ctx, e, request, limit) })
 	})
-	cmd.AddCommand(p.findsOnlyHost(p.jobsShowCommand()), p.jobsCancelCommand(), p.jobsRetryCommand(), p.jobsDeleteCommand(), p.jobsPauseCommand(), p.jobsResumeCommand())
+	cmd.AddCommand(p.findsOnlyHost(p.jobsShowCommand()), p.jobsCancelCommand(), p.jobsRetryCommand(), p.jobsRunCommand())
+	cmd.AddCommand(p.jobsDeleteCommand(), p.jobsPauseCommand(), p.jobsResumeCommand())
 	addJobFilter(cmd, &request)
 	cmd.Flags().UintVar(&limit, "limit", 100, "list at most `N` jobs, or with 0 all")
 	complete(cmd, "limit", cobra.NoFileCompletions)

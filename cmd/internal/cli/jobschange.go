@@ -52,6 +52,23 @@ fields. With a filter, the command retries the other jobs, and then fails with b
 	})
 }
 
+func (p *program) jobsRunCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "run ID...",
+		Short: "Run schedules now",
+		Long: `Make the next run of a schedule due now. That is a schedule that a tool declares, whose id is
+schedule:POOL:TOOL, or any other repeating job. Its later runs keep their times. The command doesn't wait for
+the run, and fails if the schedule is running.`,
+		Example: `  snakepit jobs run schedule:default:reindex`,
+		Args:    cobra.MinimumNArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	return p.command(cmd, func(ctx context.Context, ids []string) error {
+		return p.withHost(ctx, func(ctx context.Context, e backend.Host) error {
+			return p.changeJobs(ctx, e, jobwire.Request{Op: jobwire.RunNow}, ids)
+		})
+	})
+}
+
 func (p *program) jobsDeleteCommand() *cobra.Command {
 	return p.jobsChangeCommand(&jobwire.Request{}, jobwire.Delete, jobwire.DeleteAll, &cobra.Command{
 		Use:   "delete ID... | FILTER",

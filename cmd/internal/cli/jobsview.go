@@ -20,6 +20,9 @@ func printJobs(w io.Writer, jobs []jobwire.View, now time.Time) error {
 	rows := [][]string{{"ID", "STATE", "TOOL", "SESSION", "WHEN", "REPEATS", "ATTEMPTS", "NOTE"}}
 	for _, j := range jobs {
 		note := output.Clip(cmp.Or(blockText(j), progressText(j.Progress), failureText(j.Error)))
+		if note == "" && j.WaitsFor != "" { // It isn't clipped, since its end has the cure.
+			note = "waits for " + j.WaitsFor
+		}
 		rows = append(rows, []string{j.ID, jobStateText(j), j.Tool, j.Session, whenText(j, now), repeatsText(j), attemptsText(j), note})
 	}
 	return output.Table(w, rows)
@@ -48,7 +51,8 @@ func printRecord(w io.Writer, j jobwire.RecordView, now time.Time) error {
 		{"error", failureText(j.Error)},
 	}
 	for _, row := range [][2]string{
-		{"run of", j.RunOf}, {"needs", neededText(j)}, {"blocked by", j.BlockedBy}, {"arguments", string(j.Arguments)}, {"result", string(j.Result)},
+		{"run of", j.RunOf}, {"needs", neededText(j)}, {"blocked by", j.BlockedBy}, {"waits for", j.WaitsFor},
+		{"arguments", string(j.Arguments)}, {"result", string(j.Result)},
 	} {
 		if row[1] != "" {
 			rows = append(rows, []string{row[0], names.Line(row[1], maxShownOfRecord)})

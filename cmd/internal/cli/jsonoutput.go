@@ -37,6 +37,7 @@ func jsonOutputs() map[string][]jsonOutput {
 		"jobs show":            one(jobwire.RecordView{}),
 		"jobs cancel":          {{when: "With ids", value: []jobwire.View{}}, {when: "With a filter", value: changedJobs{}}},
 		"jobs delete":          {{when: "With ids", value: []jobwire.View{}}, {when: "With a filter", value: changedJobs{}}},
+		"jobs run":             {{value: []jobwire.View{}}},
 		"jobs retry":           {{when: "With ids", value: []jobwire.View{}}, {when: "With a filter", value: changedJobs{}}},
 		"jobs pause":           one(jobsSwitch{}),
 		"jobs resume":          one(jobsSwitch{}),

@@ -43,6 +43,7 @@ func (a API) Routes() []web.Route {
 		{Pattern: "DELETE /v1/jobs/{id}/record", Role: access.Call, Serve: a.deleteJob},
 		{Pattern: "GET /v1/jobs/{id}/record", Role: access.Call, Serve: a.getRecord},
 		{Pattern: "POST /v1/jobs/{id}/retry", Role: access.Call, Serve: a.retryJob},
+		{Pattern: "POST /v1/jobs/{id}/run", Role: access.Call, Serve: a.runJob},
 		{Pattern: "GET /v1/jobs/{id}", Role: access.Call, Serve: a.getJob},
 		{Pattern: "DELETE /v1/jobs/{id}", Role: access.Call, Serve: a.cancelJob},
 		{Pattern: "DELETE /v1/jobs/{id}/with-needs", Role: access.Call, Serve: a.cancelWithNeeds},

@@ -22,7 +22,7 @@ func FuzzAnyTextAsSchemaArgumentsOrHeader(f *testing.F) {
 		tool := driver.Tool{Name: "t", Description: text, InputSchema: text, OutputSchema: text, Stream: len(text)%2 == 0}
 		doc := httptool.OpenAPI(endpointsOf([]driver.OfferedTool{{Tool: tool}, {Tool: tool, Pool: "p"}}), "1", "")
 		paths, _ := doc["paths"].(object)
-		if _, err := json.Marshal(doc); err != nil || len(paths) != 11 {
+		if _, err := json.Marshal(doc); err != nil || len(paths) != 12 {
 			t.Errorf("%v: %v", err, doc["paths"])
 		}
 	})

@@ -19,7 +19,7 @@ func TestEachRouteNeedsTheRoleOfTheManual(t *testing.T) {
 		"POST /v1/tools/{tool}": callers, "POST /v1/pools/{pool}/tools/{tool}": callers, "GET /v1/results/{id}": callers, "DELETE /v1/sessions/{session}": callers,
 		"GET /v1/tools/{tool}": callers, "GET /v1/pools/{pool}/tools/{tool}": callers, "GET /v1/jobs/{id}": callers, "DELETE /v1/jobs/{id}": callers,
 		"/v1/tools/{tool}": callers, "/v1/pools/{pool}/tools/{tool}": callers, "POST /v1/sessions/{session}/copy": callers,
-		"POST /v1/jobs": callers, "GET /v1/jobs": callers, "POST /v1/jobs/{id}/retry": callers,
+		"POST /v1/jobs": callers, "GET /v1/jobs": callers, "POST /v1/jobs/{id}/retry": callers, "POST /v1/jobs/{id}/run": callers,
 		"DELETE /v1/jobs": callers, "POST /v1/jobs/retry": callers, "GET /v1/jobs/{id}/record": callers, "DELETE /v1/jobs/{id}/with-needs": callers,
 		"POST /v1/jobs/delete": callers, "DELETE /v1/jobs/{id}/record": callers, "POST /v1/erasures": callers,
 		"GET /v1/workers": readers, "GET /v1/sessions": readers, "GET /v1/cluster": readers,
@@ -109,7 +109,7 @@ func TestNarrowedTokenListsAndCallsOnlyItsTools(t *testing.T) {
 	if want := []listed{{"record", "b", "/v1/tools/record"}, {"total", "b", "/v1/tools/total"}}; !slices.Equal(got, want) {
 		t.Errorf("it lists %v", got)
 	}
-	if paths := decode[struct{ Paths map[string]any }](t, d.send("shop", "GET /openapi.json", "").body).Paths; len(paths) != 11 {
+	if paths := decode[struct{ Paths map[string]any }](t, d.send("shop", "GET /openapi.json", "").body).Paths; len(paths) != 12 {
 		t.Errorf("its document has %v", paths)
 	}
 	d.call("record", "").want(t, `"b"`+"\n")

@@ -72,6 +72,10 @@ func (a API) retryJob(w http.ResponseWriter, r *http.Request) error {
 	return a.acceptJob(w, r, jobwire.Request{Op: jobwire.Retry, ID: r.PathValue("id")})
 }
 
+func (a API) runJob(w http.ResponseWriter, r *http.Request) error {
+	return a.acceptJob(w, r, jobwire.Request{Op: jobwire.RunNow, ID: r.PathValue("id")})
+}
+
 // acceptJob answers a request that makes a job wait for its run.
 func (a API) acceptJob(w http.ResponseWriter, r *http.Request, request jobwire.Request) error {
 	var job jobwire.Job

@@ -147,6 +147,13 @@ func retryJob(id object) object {
 	}
 }
 
+func runJob(id object) object {
+	return object{
+		"operationId": "snakepit.run_job", "tags": []string{"jobs"}, "summary": "Runs a schedule or another repeating job now. Its later runs keep their times.",
+		"parameters": []object{id}, "responses": object{"202": jobResponse("The job is due now."), "default": problemResponse()},
+	}
+}
+
 // jobSchema describes both kinds of job. Only a stored job has the properties from pool on.
 func jobSchema() object {
 	text, number := object{"type": "string"}, object{"type": "number"}
@@ -164,6 +171,7 @@ func jobSchema() object {
 		"run_of":     described("string", "The repeating job of which it's a run."),
 		"needs":      described("integer", "How many jobs it needs."),
 		"blocked_by": described("string", "One of them, which has failed or was cancelled."),
+		"waits_for":  described("string", "The limit that holds a due job back, max_running or job_share, and the cure."),
 		"stopping":   described("boolean", "It's cancelled, and its tool hasn't stopped yet."),
 		"error":      object{"type": "object", "properties": object{"reason": text, "message": text}, "description": "Of its latest attempt."},
 	}}

@@ -55,6 +55,7 @@ func ownPaths() object {
 		"/v1/jobs/delete":             object{"post": changeJobs("delete_jobs", "Deletes the ended jobs that fit a filter.")},
 		"/v1/jobs/{id}":               job,
 		"/v1/jobs/{id}/retry":         object{"post": retryJob(id)},
+		"/v1/jobs/{id}/run":           object{"post": runJob(id)},
 		"/v1/jobs/{id}/with-needs":    object{"delete": cancelJob("cancel_job_with_needs", "Cancels a job and the jobs that it needs.", id)},
 		"/v1/jobs/{id}/record":        object{"get": getRecord(id), "delete": deleteJob(id)},
 		"/v1/sessions/{session}/copy": object{"post": copySession()},

@@ -40,7 +40,8 @@ export function when(job) {
 const OVERDUE_MS = 2000;
 
 /** Says why a job that is due hasn't started; false: it isn't due. @param {Job} job */
-export function whyLate({ state, progress, due_at: due, session, error }) {
+export function whyLate({ state, progress, due_at: due, session, error, waits_for: limit }) {
+  if (limit) return `waits for ${limit}`;
   if (state !== "queued" || progress || Date.parse(due) > Date.now() - OVERDUE_MS) return false;
   const causes = ["for room in its pool", session && "for an earlier job of its session", error && "for its error's cause to pass"];
   return `waits ${causes.filter(Boolean).join(", or ")}`;
@@ -74,6 +75,8 @@ export function actionsOf(job) {
   const cancel = (verb, question, route) => action(verb, job.id, question, route, { outcome: cancelOutcome });
   const canCancel = isUnfinished(job) && !job.stopping && !isDeclared(job);
   return [
+    isSchedule(job) && job.state === "queued" &&
+      action("Run now", job.id, "The schedule runs once now. Its later runs keep their times.", "POST /v1/jobs/*/run", { outcome: ({ state }) => `It's ${state}.` }),
     canCancel && cancel("Cancel job", `The job ends${isSchedule(job) ? " with all its repetitions" : ""}. A running tool is told to stop.`, "DELETE /v1/jobs/*"),
     canCancel && job.needs > 0 &&
       cancel("Cancel with needs", "The job ends, and so do the unfinished jobs that it needs, and theirs. Running tools are told to stop.", "DELETE /v1/jobs/*/with-needs"),
