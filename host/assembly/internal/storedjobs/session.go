@@ -125,7 +125,8 @@ func (l *Layer) repeatAcrossMove(ctx context.Context, n *jobstore.New, call driv
 		return
 	}
 	stored, err := (*store).Get(ctx, n.ID)
-	if call.Pool = stored.Pool; err == nil && callids.Digest(call) == stored.Digest {
+	call.Pool = stored.Pool
+	if err == nil && callids.Digest(call) == stored.Digest {
 		n.Digest = stored.Digest
 	}
 }
