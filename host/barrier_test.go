@@ -180,3 +180,29 @@ func TestTaintedWorkerIsEndedHoweverLongItsCallsGoOn(t *testing.T) {
 		r.must(driver.Request{Tool: "echo"})
 	})
 }
+
+func TestBrokenDeviceTaintsWithNothingSetAndLackOfMemoryDoesNot(t *testing.T) {
+	for _, c := range []struct {
+		kind            string
+		ignores, taints bool
+	}{{"broken_device", false, true}, {"broken_device", true, false}, {"out_of_memory", false, false}} {
+		change := func(conf *host.Config, l *drivertest.Launcher) {
+			one(conf, l)
+			conf.Pools[0].Barrier.IgnoresDevices = c.ignores
+			l.Tools = append(l.Tools, drivertest.Tool{Tool: driver.Tool{Name: "cuda"}, Run: func(context.Context, *drivertest.Call) ([]byte, error) {
+				e := errdefs.New(errdefs.PythonException, "no")
+				e.Exception = &errdefs.Exception{Type: "torch.AcceleratorError", Details: map[string]string{"kind": c.kind}}
+				return nil, e
+			}})
+		}
+		inBubbleNow(t, change, func(r *rig) {
+			r.must(driver.Request{Tool: "echo"})
+			first := r.launcher.Live()[0]
+			r.fails(driver.Request{Tool: "cuda"}, errdefs.PythonException)
+			r.must(driver.Request{Tool: "echo"})
+			if synctest.Wait(); first.Stopped() != c.taints {
+				r.Errorf("%+v: the worker was stopped: %t", c, first.Stopped())
+			}
+		})
+	}
+}

@@ -8,6 +8,3 @@ start_timeout: 10 minutes
 timeout_profile: ml_inference
 max_memory: 24GiB
 memory_grace: 2m
-crash_barrier:
-  error_types: [torch.cuda.OutOfMemoryError, torch.AcceleratorError]
-  taint: 1m

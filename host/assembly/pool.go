@@ -124,7 +124,7 @@ func scale(k config.Settings) pool.Scale {
 
 func barrier(k config.Settings) pool.Barrier {
 	if !k.CrashBarrier {
-		return pool.Barrier{ExitCodes: []int{}, Retries: -1}
+		return pool.Barrier{ExitCodes: []int{}, Retries: -1, IgnoresDevices: true}
 	}
 	return pool.Barrier{
 		ExitCodes: k.CrashBarrierExitCodes, ErrorTypes: k.CrashBarrierErrorTypes,

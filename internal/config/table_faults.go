@@ -47,7 +47,7 @@ func barrierKnobs() []Knob {
 		},
 		{
 			Name: "crash_barrier_error_types", Aliases: []Alias{{"crash_barrier_taint_on_error_types", Own}}, Kind: Texts, Scope: OfPool, Layer: layer, Effect: Live,
-			Text:  "A worker whose tool raises one of these Python exceptions is tainted, and gets no more calls. Name the classes, with or without their module.",
+			Text:  "A worker whose tool raises one of these Python exceptions is tainted, and gets no more calls. Name the classes, with or without their module. The errors after which CUDA stays broken, such as a device-side assert, taint a worker without being named here.",
 			check: checkErrorTypes, slot: in(func(s *Settings) *[]string { return &s.CrashBarrierErrorTypes }),
 		},
 		{

@@ -71,7 +71,7 @@ type exception struct {
 	Message   string            `json:"message" doc:"its text"`
 	Traceback string            `json:"traceback" doc:"the Python traceback"`
 	Notes     []string          `json:"notes" doc:"notes added to it"`
-	Details   map[string]string `json:"details,omitempty" doc:"kind (shape, device or out_of_memory), with shapes, devices or bytes"`
+	Details   map[string]string `json:"details,omitempty" doc:"kind (shape, device, out_of_memory or broken_device), with shapes, devices or bytes"`
 	Causes    []string          `json:"causes,omitempty" doc:"class and text of the exceptions that it was raised from or while handling, nearest first"`
 	Members   []string          `json:"members,omitempty" doc:"class and text of each exception in an ExceptionGroup"`
 }

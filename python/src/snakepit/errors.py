@@ -119,9 +119,9 @@ class RemoteException:
     details: dict[str, str] = field(default_factory=dict[str, str], hash=False)
     """What its message says: ``kind``, and ``shapes``, ``devices`` or ``bytes``.
 
-    ``kind`` is ``shape``, ``device`` or ``out_of_memory``. ``shapes`` is JSON such as
-    ``[[2, 3], [4, 5]]``, ``devices`` is text such as ``cuda:0,cpu``, and ``bytes`` is the size that
-    couldn't be allocated. Any key can be missing.
+    ``kind`` is ``shape``, ``device``, ``out_of_memory`` or ``broken_device``. ``shapes`` is JSON
+    such as ``[[2, 3], [4, 5]]``, ``devices`` is text such as ``cuda:0,cpu``, and ``bytes`` is the
+    size that couldn't be allocated. Any key can be missing.
     """
     causes: tuple[RemoteException, ...] = ()
     """What it was raised from or during, nearest first: at most 8, without tracebacks."""

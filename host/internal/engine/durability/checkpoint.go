@@ -328,6 +328,7 @@ func (m *memory) reportFailure(ctx context.Context, d *dict, err error) {
 		return
 	}
 	m.keeper.count.failedCheckpoints.Add(1)
+	d.member.Pool().CheckException(d.member, errdefs.Of(err)) // Pickling may be the first to meet a broken GPU.
 	if d.reported != string(reason) {
 		d.reported = string(reason)
 		m.keeper.log.Error("a session's memory gets no checkpoint, and its last one is kept", "session", m.id, "error", err)

@@ -48,10 +48,16 @@ func splitErrorType(t string) (class, text string) {
 	return strings.TrimSpace(class), strings.TrimSpace(text)
 }
 
-// matches gives the configured error type that an exception is an instance of.
+// brokenDevice is the kind that the SDK gives an exception after which its process can't use the GPU again.
+const brokenDevice = "broken_device"
+
+// matches gives brokenDevice, or the configured error type that an exception is an instance of.
 func (b Barrier) matches(x *errdefs.Exception) (errorType string, ok bool) {
 	if x == nil {
 		return "", false
+	}
+	if x.Details["kind"] == brokenDevice && !b.IgnoresDevices {
+		return brokenDevice, true
 	}
 	for _, t := range b.ErrorTypes {
 		class, text := splitErrorType(t)

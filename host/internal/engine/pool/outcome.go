@@ -35,15 +35,12 @@ func (p *Pool) GiveBackProbe(probe uint64) { p.breaker.GiveBack(probe) }
 // CheckOutcome looks at how the grant's run ended, before its slot is given to another
 // call. The breaker learns whether the worker answered, and an exception may taint the
 // worker. probe is what AdmitCall has returned.
-//
-// It reads the outcome only if the run is revocable or a stored job's, the breaker has counted a failure,
-// Barrier.ErrorTypes are configured, or no call on the worker has ended well yet.
 func (g *Grant) CheckOutcome(run driver.Run, probe uint64) {
 	p := g.member.pool
-	if probe == 0 && !g.revocable && !g.ticket.isStored && g.member.served.Load() && p.breaker.Quiet() && len(p.Config().Barrier.ErrorTypes) == 0 {
+	err := run.End()
+	if err == nil && probe == 0 && g.member.served.Load() && p.breaker.Quiet() {
 		return
 	}
-	err := run.End()
 	if err == nil {
 		g.member.served.Store(true)
 		p.breaker.Succeeded(probe)
@@ -74,7 +71,7 @@ func answered(err error) bool {
 	return !errors.Is(err, driver.ErrRevoked)
 }
 
-// CheckException taints the worker of a call that ended with one of Barrier.ErrorTypes.
+// CheckException taints the worker of a call that ended with one of Barrier.ErrorTypes, or with a broken device.
 // The calls that run on it may end, then it's stopped and replaced.
 func (p *Pool) CheckException(m *Member, e *errdefs.Error) {
 	t, ok := p.Config().Barrier.matches(e.Exception)

@@ -104,6 +104,8 @@ type Barrier struct {
 	ErrorTypes []string
 	Taint      time.Duration // how long the seat of a tainted worker, and with it its device, stays empty; zero: 0
 	Retries    int           // how often an idempotent call whose worker crashed or hung is run again; zero: 1; negative: never
+	// IgnoresDevices keeps a worker in service although its exception says that its GPU is broken for good.
+	IgnoresDevices bool
 }
 
 // Heartbeat is how a pool finds workers that hang.

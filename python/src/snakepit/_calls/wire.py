@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import copy
+import dataclasses
 import itertools
 import os
 import traceback
@@ -18,6 +19,7 @@ from snakepit._calls.errordetails import details_of
 from snakepit._calls.hiddenerror import HiddenError, hidden, is_hidden
 from snakepit._sessions import restored
 from snakepit._tools.faults import MAX_FAULTS
+from snakepit._values import devices
 from snakepit.v1 import error_pb2
 
 if TYPE_CHECKING:
@@ -52,6 +54,8 @@ NOT_BEGUN: Final = "_not_begun"
 HORIZON: Final = "_horizon"
 # The attribute with what every caller may read of a host's error, for a tool that passes it on.
 _PUBLIC: Final = "_public"
+# The details of an exception for which the host replaces the worker (pool/barrier.go).
+_BROKEN_DEVICE: Final = {"kind": "broken_device"}
 
 
 def cut(text: str, size: int = MAX_TEXT) -> str:
@@ -95,10 +99,34 @@ def _describe_fully(raised: BaseException) -> errors.RemoteException:
         message=_message(raised),
         traceback=_traceback(raised),
         notes=tuple(str(n) for n in getattr(raised, "__notes__", ())),
-        details=details_of(raised, _message(raised)),
+        details=_details(raised),
         causes=_briefly(_causes(raised)),
         members=_briefly(_members(raised)),
     )
+
+
+def _details(raised: BaseException) -> dict[str, str]:
+    if _breaking_cause(raised) is not None:
+        return dict(_BROKEN_DEVICE)
+    return details_of(raised, _message(raised))
+
+
+def _breaking_cause(raised: BaseException) -> BaseException | None:
+    return next(filter(devices.is_broken_device, _related(raised)), None)
+
+
+def _related(raised: BaseException) -> Iterator[BaseException]:
+    """Gives an exception, the first members of a group, and what each of them was raised during.
+
+    That includes what ``from None`` hides: the device is broken all the same.
+    """
+    for first in (raised, *itertools.islice(_members(raised), _MAX_RELATED)):
+        found: BaseException | None = first
+        for _ in range(_MAX_RELATED):
+            if found is None:
+                break
+            yield found
+            found = found.__context__ if found.__cause__ is None else found.__cause__
 
 
 def _bases(kind: type[BaseException]) -> tuple[str, ...]:
@@ -200,8 +228,11 @@ def _outline(raised: BaseException) -> errors.RemoteException:
 
 
 def _converted(raised: BaseException, where: errors.Where) -> errors.Error:
+    if isinstance(raised, errors.InvalidResultError):  # a hint's check may have fetched the result
+        raised = next(filter(devices.is_of_device, _related(raised)), raised)
     if isinstance(raised, errors.Error):
         vars(raised).pop(NOT_BEGUN, None)
+        _tell_of_own_device(raised)
         if raised.where == errors.Where():
             raised.where = where
         if raised.class_name in _RETRIED_CLASSES:
@@ -219,7 +250,21 @@ def _converted(raised: BaseException, where: errors.Where) -> errors.Error:
     return failed
 
 
+def _tell_of_own_device(error: errors.Error) -> None:
+    """Makes an error say that a device is broken exactly if it's the device of this process."""
+    cause = _breaking_cause(error)
+    if cause is not None:
+        error.exception = describe(cause)
+    elif error.exception is not None and error.exception.details == _BROKEN_DEVICE:
+        error.exception = dataclasses.replace(error.exception, details={})  # of a nested call
+
+
 def _hint_for(raised: BaseException) -> str:
+    if _breaking_cause(raised) is not None:
+        return (
+            "the tool has run, and its process can't use the GPU again; the fault may be that of "
+            "an earlier kernel, and CUDA_LAUNCH_BLOCKING=1 in the pool's env shows which"
+        )
     if threadlimit.is_cause_of(raised):
         return threadlimit.HINT
     finders = pathhint.for_missing_file, breakpointhint.for_breakpoint, restored.hint_for

@@ -26,7 +26,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from ormsgpack import Ext
 
-from snakepit._values import codes, expired, media, pictures
+from snakepit._values import codes, devices, expired, media, pictures
 from snakepit._values.codes import DTYPE_KINDS, KIND_OF_FORMAT, MAX_LISTED, encoder
 from snakepit._values.contents import Unfaithful, entries_of, is_sparse, items_of
 from snakepit._values.exact import NO_ENCODING, Unencodable, datetime_ext, time_ext
@@ -45,6 +45,8 @@ def _from_numpy(value: Any) -> Any:
     np = imported("numpy")
     if np is None:
         return _NO
+    if isinstance(value, (np.ndarray, np.generic)):
+        value = _widened(value)
     if isinstance(value, np.ma.mvoid) and _has_times(value.dtype):
         return _item(np, value)
     if isinstance(value, np.ma.MaskedArray):
@@ -60,6 +62,23 @@ def _from_numpy(value: Any) -> Any:
             return _item(np, value)
         return _NO if dtype.kind in "VO" else value.item()
     return _NO
+
+
+def _is_narrow(dtype: Any) -> bool:
+    """Recognizes the dtypes that jax adds to numpy, such as bfloat16, float8_e5m2 and int4."""
+    return bool(dtype.type.__module__ == "ml_dtypes")
+
+
+def _widened(value: Any) -> Any:
+    """Gives an array or a scalar of a narrow dtype one of numpy's own, which holds it exactly."""
+    if not _is_narrow(value.dtype):
+        return value
+    name = value.dtype.name
+    if "complex" in name:
+        return value.astype("complex64")
+    if "int" in name:
+        return value.astype("uint8" if name.startswith("u") else "int8")
+    return value.astype("float32")
 
 
 def _refuse_unit(value: Any) -> None:
@@ -144,7 +163,7 @@ def buffer_parts(value: Any) -> tuple[bytes, bytes | memoryview] | None:
     np = imported("numpy")
     if np is None or type(value) is not np.ndarray:
         return None
-    if value.dtype.kind not in DTYPE_KINDS or value.nbytes not in _SIZES:
+    if value.dtype.kind not in DTYPE_KINDS or value.nbytes not in _SIZES or _is_narrow(value.dtype):
         return None
     return _ext_head(codes.NDARRAY, value.dtype.str, value.shape, value.nbytes), _flat(np, value)
 
@@ -357,7 +376,7 @@ def _tensor(np: Any, value: Any) -> Any:
     for step in ("detach", "cpu"):
         if callable(getattr(type(value), step, None)):
             value = getattr(value, step)()
-    return np.asarray(value)
+    return _widened(np.asarray(value))
 
 
 def _from_buffer(value: Any) -> Any:
@@ -543,8 +562,10 @@ def simpler(value: Any) -> Any:
             found = convert(value)
         except Unfaithful:
             raise
-        except Exception:  # noqa: BLE001, S112 - user code; the next conversion may do
-            continue
+        except Exception as e:
+            if devices.is_of_device(e):  # a kernel may fail after its tool has returned
+                raise
+            continue  # user code; the next conversion may do
         if found is not _NO:
             return found
     raise Unencodable(NO_ENCODING)

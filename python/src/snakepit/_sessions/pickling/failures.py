@@ -6,6 +6,8 @@ import errno
 import reprlib
 from typing import Final
 
+from snakepit._values import devices
+
 _SHORTAGES: Final = (errno.ENOMEM, errno.EMFILE, errno.ENFILE, errno.ENOSPC, errno.EAGAIN)
 # How the containers of the standard library say that another thread has changed them.
 _CHANGES: Final = ("changed size during", "changed during iteration", "mutated during iteration")
@@ -16,6 +18,8 @@ _MAX_REASON: Final = 1024
 
 def is_passing(failure: Exception) -> bool:
     """Tells whether a failure says nothing about the value, so that another try may succeed."""
+    if devices.is_broken_device(failure):  # the last checkpoint still has the value
+        return True
     if isinstance(failure, OSError):
         return failure.errno in _SHORTAGES
     if type(failure) is RuntimeError:
