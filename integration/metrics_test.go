@@ -185,7 +185,7 @@ func TestPrometheusSeesAKnownLoadAndAlertsOnFaults(t *testing.T) {
 	}
 	for _, row := range rows {
 		name, condition := "snakepit_"+row[1], afterKnownLoad[row[1]]
-		if isOfJobs(name) {
+		if isOfJobs(name) || isOfGPUs(name) {
 			continue
 		}
 		if prom.await(t, name+condition); condition == "" {
@@ -204,7 +204,7 @@ func TestPrometheusSeesAKnownLoadAndAlertsOnFaults(t *testing.T) {
 	prom.wantAlert(t, "WorkersDying", func() { sp.signalWorkers(t, syscall.SIGKILL) })
 	prom.await(t, `snakepit_worker_replacements_total{cause="failure"} == 3`)
 	cancel()
-	prom.wantDashboard(t, func(query string) bool { return !isOfJobs(query) })
+	prom.wantDashboard(t, func(query string) bool { return !isOfJobs(query) && !isOfGPUs(query) })
 
 	others := []*member{p.member(t, "n2", first), p.member(t, "n3", first)}
 	p.awaitThreeVoters(t)
@@ -219,6 +219,9 @@ func TestPrometheusSeesAKnownLoadAndAlertsOnFaults(t *testing.T) {
 
 // isOfJobs reports whether a query needs a store of jobs, which a cluster without a database lacks.
 func isOfJobs(query string) bool { return strings.Contains(query, "snakepit_jobs") }
+
+// isOfGPUs reports whether a query needs workers with GPUs. gpus_test.go checks those metrics.
+func isOfGPUs(query string) bool { return strings.Contains(query, "snakepit_gpu_") }
 
 func TestPrometheusSeesStoredJobs(t *testing.T) {
 	slow.System(t)

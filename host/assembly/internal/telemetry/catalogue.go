@@ -45,6 +45,7 @@ func Catalogue() []Group {
 		{"Stored jobs", "a host that has a store of jobs, which the first job makes", jobMetrics()},
 		{"Disk", "a host with a data directory", diskMetrics()},
 		{"Cluster", "a node of a cluster", clusterMetrics()},
+		{"GPUs", "a host whose workers use GPUs", gpuMetrics()},
 	}
 }
 
