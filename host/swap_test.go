@@ -39,7 +39,7 @@ func (m *fullMachine) change(c *host.Config, l *drivertest.Launcher) {
 			return m.failure("RuntimeError") // as an adapter that finds no GPU
 		}
 		if !m.take(l) {
-			return errdefs.Wrap(errdefs.StartFailed, adaptercode.ShortageError{Missing: 1}, "no GPU")
+			return errdefs.Wrap(errdefs.StartFailed, shortage(l), "no GPU")
 		}
 		defer m.started()
 		if err := m.failure(""); err != nil {
@@ -47,6 +47,13 @@ func (m *fullMachine) change(c *host.Config, l *drivertest.Launcher) {
 		}
 		return launchTakes(modelLoad)(ctx, spec, n)
 	}
+}
+
+func shortage(l *drivertest.Launcher) (e adaptercode.ShortageError) {
+	for _, w := range l.Live() {
+		e.Blockers = append(e.Blockers, w.Spec.Worker)
+	}
+	return e
 }
 
 func (m *fullMachine) failure(otherwise string) error {

@@ -145,7 +145,7 @@ func (a *adoption) record() error {
 	var errs []error
 	var writing sync.WaitGroup
 	for id, s := range a.kept {
-		a.l.gpus.assign(id, s.rec.Devices)
+		a.l.gpus.assign(s.rec)
 		writing.Go(func() {
 			err := a.l.records.enter(s.rec)
 			mu.Lock()

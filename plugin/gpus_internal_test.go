@@ -3,6 +3,7 @@
 package plugin
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,10 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
+	"github.com/snakepit-go/snakepit/internal/adaptercode"
 	"github.com/snakepit-go/snakepit/internal/driver"
-	"github.com/snakepit-go/snakepit/internal/hardware"
 	"github.com/snakepit-go/snakepit/internal/proc"
 	"github.com/snakepit-go/snakepit/internal/slow"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -70,6 +69,46 @@ func TestEachWorkerHasItsOwnGPUsUntilItDies(t *testing.T) {
 	}
 }
 
+func TestWorkersShareAGPUByTheirFractions(t *testing.T) {
+	fakeGPUs(t, 2)
+	h := newTestHost(t, countingCommand(t))
+	l, _ := h.comeBack(t)
+	for i, c := range []struct {
+		gpus float64
+		want string
+	}{{0.5, "GPU-aaaaaaaa"}, {0.25, "GPU-aaaaaaaa"}, {0.75, "GPU-bbbbbbbb"}} {
+		h.GPUs = c.gpus
+		if got := devicesOf(launch(t, l, h, driver.WorkerID(fmt.Sprint("w-", i)))); got != c.want {
+			t.Fatalf("worker %d has %s, want %s", i, got, c.want)
+		}
+	}
+	for gpus, want := range map[float64][]driver.WorkerID{0.5: {"w-0", "w-1", "w-2"}, 0.75: {"w-0", "w-2"}, 1: {"w-2"}, 2: nil} {
+		h.GPUs = gpus
+		_, err := l.Launch(t.Context(), h.spec("w-3"), toolless{})
+		shortage, isShort := errors.AsType[adaptercode.ShortageError](err)
+		if !isShort || !slices.Equal(shortage.Blockers, want) || !strings.Contains(err.Error(), "w-1 has 0.25 of cuda:GPU-aaaaaaaa") {
+			t.Errorf("a worker with %g is blocked by %v, want %v: %v", gpus, shortage.Blockers, want, err)
+		}
+	}
+}
+
+func TestSurvivorKeepsItsFractionOfAGPU(t *testing.T) {
+	slow.Test(t)
+	fakeGPUs(t, 2)
+	h := newTestHost(t, countingCommand(t))
+	h.GPUs = 0.5
+	p := h.start(t)
+	p.ready()
+	p.kill()
+	l, _ := h.comeBack(t)
+	if a, b := devicesOf(launch(t, l, h, "w-2")), devicesOf(launch(t, l, h, "w-3")); a != "GPU-aaaaaaaa" || b != "GPU-bbbbbbbb" {
+		t.Errorf("beside the survivor, workers have %s and %s", a, b)
+	}
+	if err := reattach(t, l, h).Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestFailedStartGivesItsGPUsBack(t *testing.T) {
 	fakeGPUs(t, 1)
 	h := newTestHost(t, driver.Command{Path: "/bin/false", Adapter: "false"})
@@ -110,48 +149,6 @@ func TestSurvivorKeepsItsGPUs(t *testing.T) {
 	}
 	if got := devicesOf(launch(t, l, h, "w-3")); got != "GPU-aaaaaaaa" {
 		t.Errorf("after the survivor's end a worker has %s", got)
-	}
-}
-
-func TestEnvironmentHidesDevicesAndNamesUnlistedOnes(t *testing.T) {
-	two := []hardware.Device{{Index: 0, UUID: "GPU-aaaa1111"}, {Index: 3, UUID: "GPU-bbbb2222"}}
-	divided := []hardware.Device{{Index: 0, UUID: "GPU-aaaa1111", MIG: "MIG-1111 MIG-2222"}, {Index: 1, UUID: "GPU-bbbb2222"}}
-	for _, c := range []struct {
-		shown   string
-		kind    string
-		devices []hardware.Device
-		want    []string
-	}{
-		{"-", "cuda", two, []string{"cuda:GPU-aaaa1111", "cuda:GPU-bbbb2222"}},
-		{"3", "cuda", two, []string{"cuda:GPU-bbbb2222"}},
-		{"GPU-aaaa", "cuda", two, []string{"cuda:GPU-aaaa1111"}},
-		{"", "cuda", two, nil},
-		{"-1", "cuda", two, nil},
-		{"-", "cuda", []hardware.Device{{Index: 1}}, []string{"cuda:1"}},
-		{"-", "rocm", two, []string{"rocm:0", "rocm:3"}},
-		{"-", "mps", []hardware.Device{{}}, nil},
-		{"-", "cpu", nil, nil},
-		{"0, 1,1", "cpu", nil, []string{"cuda:0", "cuda:1"}},
-		{"-1", "cpu", nil, nil},
-		{"3,0", "cuda", two, []string{"cuda:GPU-bbbb2222", "cuda:GPU-aaaa1111"}},
-		{"0,-1,3", "cuda", two, []string{"cuda:GPU-aaaa1111"}},
-		{"NoDevFiles", "cpu", nil, nil},
-		{"-", "cuda", divided, []string{"cuda:MIG-1111", "cuda:MIG-2222", "cuda:GPU-bbbb2222"}},
-		{"0", "cuda", divided, []string{"cuda:MIG-1111", "cuda:MIG-2222"}},
-		{"MIG-22,1", "cuda", divided, []string{"cuda:MIG-2222", "cuda:GPU-bbbb2222"}},
-		{"MIG-3333, MIG-GPU-aaaa1111/7/0", "cuda", two, []string{"cuda:MIG-3333", "cuda:MIG-GPU-aaaa1111/7/0"}},
-		{"MIG-3333", "cpu", nil, []string{"cuda:MIG-3333"}},
-	} {
-		unset(t, "CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES")
-		if c.shown != "-" {
-			t.Setenv("CUDA_VISIBLE_DEVICES", c.shown)
-		}
-		if diff := cmp.Diff(c.want, visibleOf(c.kind, c.devices, nil)); diff != "" {
-			t.Errorf("%q shown, of %s: %s", c.shown, c.kind, diff)
-		}
-	}
-	if got := visibleOf("cuda", two, []string{"CUDA_VISIBLE_DEVICES=0"}); !slices.Equal(got, []string{"cuda:GPU-aaaa1111"}) {
-		t.Errorf("a pool that is shown the first has %q", got)
 	}
 }
 

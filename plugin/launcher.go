@@ -337,7 +337,11 @@ func (l *Launcher) workerLog(id driver.WorkerID) *workerLog {
 
 // takeGPUs assigns devices to the worker, if its pool's knobs ask for any.
 func (s *startup) takeGPUs(ctx context.Context) (err error) {
-	s.devices, err = s.l.gpus.take(ctx, s.spec.Worker, s.spec.Settings.GPUs, s.spec.Command.Env)
+	demand := hardware.DemandOf(s.spec.Settings.GPUs)
+	s.devices, err = s.l.gpus.take(ctx, s.spec.Worker, demand, s.spec.Command.Env)
+	if demand.Share < hardware.Whole {
+		s.proc.base.DeviceShare = int(demand.Share)
+	}
 	s.proc.base.Devices = strings.Join(s.devices, ",")
 	return err
 }

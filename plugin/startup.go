@@ -42,7 +42,7 @@ type startup struct {
 
 	watchdog *confined.Watchdog // nil without a sandbox
 
-	devices         []string // GPUs of its own
+	devices         []string // the GPUs that are assigned to it
 	lastIncarnation uint64   // the last incarnation that attached to the worker; another host's may be higher than this host's
 
 	isSurvivor bool // an earlier host has started it

@@ -83,7 +83,7 @@ func (l *Launcher) Recover(ctx context.Context) error {
 			}
 		}
 		l.survivors[rec.Worker] = &survivor{rec: rec, frozen: f.frozen, adopt: f.adopt, incarnation: f.incarnation}
-		l.gpus.assign(rec.Worker, rec.Devices)
+		l.gpus.assign(rec)
 	}
 	ending.Wait()
 	return l.tidy(recorded, theirs)

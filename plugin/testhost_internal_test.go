@@ -43,7 +43,7 @@ type testHost struct {
 	Workers  []driver.WorkerID
 	Fork     bool
 	Isolated bool
-	GPUs     int // for each worker
+	GPUs     float64 // for each worker
 
 	Generation uint64
 

@@ -59,7 +59,7 @@ type WorkerStatus struct {
 	LastError      errdefs.Reason
 	Sessions       int      // whose home it is
 	RSS            uint64   // resident memory in bytes; zero when it isn't known
-	Devices        []string // GPUs that no other worker has
+	Devices        []string // the GPUs that are assigned to it, whole or in part
 
 	Runtime, SDK, Executable string // its language's name and version, its SDK's version, and its interpreter's path
 }

@@ -73,7 +73,7 @@ func lacksSDK(line string) bool {
 
 // ShortageError is the cause of a start that has failed because other workers have the GPUs.
 type ShortageError struct {
-	Missing int // how many more devices the worker needs
+	Blockers []driver.WorkerID // the end of any one of these workers would make room
 }
 
 func (ShortageError) Error() string { return "too few GPUs are free" }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net"
 	"slices"
 	"strconv"
@@ -99,6 +100,16 @@ func checkErrorTypes(v any) error {
 		if class, _, _ := strings.Cut(t, ":"); strings.TrimSpace(class) == "" {
 			return fmt.Errorf("%q names no class of exception; write CLASS or CLASS:TEXT", clip(t))
 		}
+	}
+	return nil
+}
+
+// checkGPUs takes a number of whole devices, or a part of one.
+func checkGPUs(v any) error {
+	const leastShare = 0.01
+	n, _ := v.(float64)
+	if n != math.Trunc(n) && (n < leastShare || n > 1) {
+		return errors.New("want a whole number of GPUs, or a fraction of one GPU from 0.01 to 1")
 	}
 	return nil
 }

@@ -141,7 +141,7 @@ type Settings struct {
 	ResultAliases         bool
 	Edition               int
 	BLASThreads           int
-	GPUsPerWorker         int
+	GPUsPerWorker         float64
 
 	// Of a pool: its size, its queue and its sessions.
 	PoolSize        int

@@ -109,9 +109,9 @@ func workerKnobs() []Knob {
 			slot: in(func(s *Settings) *int { return &s.BLASThreads }),
 		},
 		{
-			Name: "gpus_per_worker", Kind: Int, Default: "0", Min: "0", Max: "64", Scope: OfPool, Layer: layer, Effect: ByWorkers,
-			Text: "How many GPUs each worker gets for itself, through CUDA_VISIBLE_DEVICES. With 0, every worker sees all GPUs.",
-			slot: in(func(s *Settings) *int { return &s.GPUsPerWorker }),
+			Name: "gpus_per_worker", Kind: Number, Default: "0", Min: "0", Max: "64", Scope: OfPool, Layer: layer, Effect: ByWorkers,
+			Text:  "How many GPUs each worker gets for itself, through CUDA_VISIBLE_DEVICES. With a fraction such as 0.25, workers of any pool share a GPU until their fractions add up to 1; the fraction does not limit their memory. With 0, every worker sees all GPUs.",
+			check: checkGPUs, slot: in(func(s *Settings) *float64 { return &s.GPUsPerWorker }),
 		},
 		{
 			Name: "lane", Kind: Choice, Default: "auto", Choices: []string{"auto", "local", "grpc"}, Scope: OfPool, Layer: layer, Effect: ByWorkers,

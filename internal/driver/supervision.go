@@ -20,7 +20,7 @@ type Supervised interface {
 	// RSS is the resident memory of the worker's process in bytes; zero when it can't be
 	// read.
 	RSS() uint64
-	// Devices lists the GPUs and the like that no other worker of this host is given. It
+	// Devices lists the GPUs and the like that are assigned to the worker, whole or in part. It
 	// doesn't block.
 	Devices() []string
 	// Stacks reads the threads' stacks once, or samples them for up to 5 s. Errors: unimplemented;

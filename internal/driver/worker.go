@@ -64,7 +64,7 @@ type WorkerSettings struct {
 	AdapterArgs   string        // arguments of the adapter as a JSON object of texts; empty: none. It may hold secrets
 	Fork          bool          // workers are forked from a process that has imported the adapter already
 	Threads       int           // threads of numeric libraries (BLAS and OpenMP) in a worker; zero: 1; negative: the libraries' own default
-	GPUs          int           // devices that a worker has for itself; zero: none is assigned, and all are visible
+	GPUs          float64       // devices that a worker has for itself, or below 1 its share of one; zero: none is assigned, and all are visible
 	Limits        Limits
 	// SharedMemory is how many bytes a worker shares with its host in each direction, for large
 	// arguments and results; zero: none.

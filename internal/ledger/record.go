@@ -16,7 +16,8 @@ type Record struct {
 	Fingerprint string // of its command; shows whether a later host would start the same worker
 	Dir         string // the worker's folder, with its sockets
 	Incarnation uint64 // of the host that started it; the ledger fills it in
-	Devices     string // the GPUs that only this worker has, separated by commas; may be empty
+	Devices     string // the GPUs that are assigned to this worker, separated by commas; may be empty
+	DeviceShare int    // the worker's ten-thousandths of its device; zero: it has its devices for itself
 
 	Process  Identity // from Identify
 	Reattach Reattach // from Complete

@@ -18,6 +18,9 @@ func putIntent(v value, r Record) {
 	if r.Devices != "" {
 		v.put("devices", r.Devices)
 	}
+	if r.DeviceShare != 0 {
+		v.put("device_share", r.DeviceShare)
+	}
 }
 
 func putIdentity(v value, p Identity) {
@@ -79,6 +82,7 @@ func decodeRecord(raw []byte) (r Record, err error) {
 		v.text("dir", &r.Dir),
 		v.number("incarnation", &r.Incarnation),
 		v.text("devices", &r.Devices),
+		v.small("device_share", &r.DeviceShare),
 		getIdentity(v, &r.Process),
 		getReattach(v, &r.Reattach),
 	)

@@ -22,7 +22,7 @@ type Worker struct {
 	RunTime                  time.Duration // in which its slots were taken; running calls aren't included
 	Sessions                 int           // whose home it is
 	RSS                      uint64        // resident memory in bytes; zero when it isn't known
-	Devices                  []string      // that no other worker has
+	Devices                  []string      // the GPUs that are assigned to it, whole or in part
 	Runtime, SDK, Executable string        // as in driver.Description
 	StartedAt                time.Time
 	NotForked, BufferScope   string // as in driver.Description

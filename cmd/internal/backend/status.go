@@ -123,7 +123,7 @@ type WorkerStatus struct {
 	RunTime      float64   `json:"run_time" doc:"total seconds for which its finished calls used a slot"`
 	SessionCount int       `json:"session_count" doc:"sessions that have their home here"`
 	RSSBytes     uint64    `json:"rss_bytes" doc:"resident memory; 0: unknown"`
-	Devices      []string  `json:"devices" doc:"GPUs assigned to this worker alone"`
+	Devices      []string  `json:"devices" doc:"GPUs assigned to this worker, whole or in part"`
 	Runtime      string    `json:"runtime,omitempty" doc:"its language and version"`
 	SDK          string    `json:"sdk,omitempty" doc:"version of its SDK"`
 	Executable   string    `json:"executable,omitempty" doc:"the interpreter or program that it was started with"`

@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -118,19 +117,4 @@ func (d Doctor) clock() {
 		}
 	}
 	d.okf("clock", "%s", d.Now.Format(time.RFC3339))
-}
-
-func (d Doctor) gpus(ctx context.Context) {
-	need := 0
-	for _, p := range d.Pools {
-		need += p.Settings.GPUsPerWorker * p.Settings.PoolSize
-	}
-	h, _ := d.Hardware(ctx) // after an error no device is found
-	have := len(h.Devices("cuda")) + len(h.Devices("rocm"))
-	found := fmt.Sprintf("%d found, %d needed", have, need)
-	if have < need {
-		d.report(Failed, "gpus", found, "lower gpus_per_worker or pool_size; `snakepit hardware` shows the devices")
-	} else {
-		d.okf("gpus", "%s", found)
-	}
 }

@@ -67,14 +67,32 @@ func TestClockMayBeAnHourBehindTheLedger(t *testing.T) {
 
 func TestEachWorkerOfAPoolNeedsItsGPUs(t *testing.T) {
 	t.Parallel()
-	for devices, status := range map[int]doctor.Status{5: doctor.Failed, 6: doctor.OK} {
+	for _, c := range []struct {
+		gpus    float64
+		listed  int    // by nvidia-smi
+		visible string // in the pool's environment
+		status  doctor.Status
+		text    string
+	}{
+		{2, 5, "0,1,2,3,4,5", doctor.Failed, "5 found, 6 needed"},
+		{2, 6, "0,1,2,3,4,5", doctor.OK, "6 found, 6 needed"},
+		{1, 0, "0,1,2", doctor.OK, "3 found, 3 needed"},
+		{1, 6, "0,1", doctor.Failed, "2 found, 3 needed"},
+		{0.33, 1, "0", doctor.OK, "1 found, 0.99 needed"},
+		{0.6, 2, "0,1", doctor.Failed, "2 found, 1.8 needed, and not all workers of pool default fit"},
+	} {
 		d := examine(t, "typed", "pool_size=3")
-		d.Pools[0].Settings.GPUsPerWorker = 2
+		d.Pools[0].Settings.GPUsPerWorker = c.gpus
+		d.Pools[0].Settings.Env = map[string]string{"CUDA_VISIBLE_DEVICES": c.visible}
 		d.Pools[0].Environment.Python = filepath.Join(d.DataDir, "absent") // so that no worker is tried
 		d.Hardware = func(context.Context) (hardware.Hardware, error) {
-			return hardware.Hardware{CUDA: &hardware.CUDA{Devices: make([]hardware.Device, devices)}}, nil
+			cuda := &hardware.CUDA{}
+			for i := range c.listed {
+				cuda.Devices = append(cuda.Devices, hardware.Device{Index: i})
+			}
+			return hardware.Hardware{CUDA: cuda}, nil
 		}
-		run(t, d, nil).want(t, "gpus", status, "6 needed")
+		run(t, d, nil).want(t, "gpus", c.status, c.text)
 	}
 }
 

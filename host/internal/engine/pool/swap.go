@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/snakepit-go/snakepit/internal/adaptercode"
@@ -20,7 +21,7 @@ import (
 func (p *Pool) launchAfter(ctx context.Context, old, s *seat, m *Member, rt *Runtime) (driver.Worker, error) {
 	worker, err := p.launch(ctx, m, rt)
 	shortage, isShort := errors.AsType[adaptercode.ShortageError](err)
-	if !isShort || p.devicesIn(old) < shortage.Missing {
+	if !isShort || !slices.Contains(shortage.Blockers, p.workerIn(old)) {
 		return worker, err
 	}
 	if err := p.tryCode(ctx, m, rt); err != nil {
@@ -41,14 +42,14 @@ func (p *Pool) launchAfter(ctx context.Context, old, s *seat, m *Member, rt *Run
 	}
 }
 
-// devicesIn is how many GPUs the worker of a seat was started with.
-func (p *Pool) devicesIn(s *seat) int {
+// workerIn returns the id of a seat's worker; it's empty if there is none.
+func (p *Pool) workerIn(s *seat) driver.WorkerID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if s == nil || s.member == nil || s.member.conf.Load() == nil {
-		return 0
+	if s == nil || s.member == nil {
+		return ""
 	}
-	return s.member.conf.Load().Settings.GPUs
+	return s.member.id
 }
 
 // tryCode fails if the code of m is broken.
