@@ -276,6 +276,40 @@ def test_batch_has_one_resource_for_all_its_calls(load):
     assert shop.log == [[0, 1, 2]]
 
 
+@pytest.mark.parametrize("kind", ["def", "async def"])
+def test_batch_commits_in_its_tools_thread_unless_all_its_calls_fail(load, kind):
+    shop = load(f"""
+    @resource(scope="call")
+    def transaction() -> Iterator[Db]:
+        db = Db()
+        db.thread = threading.get_ident()
+        yield db
+        log.append(sorted(db.rows))
+
+    @tool(batch=2, wait="5s")
+    {kind} add(row: list[int], db: Db) -> list[bool | Exception]:
+        db.rows += row
+        return [ValueError(n) if n < 0 else db.thread == threading.get_ident() for n in row]
+    """)
+    with Harness(shop) as tools:
+        for call, n in [(tools.start("add", row=n), n) for n in (-1, -2)]:
+            with pytest.raises(errors.Error, match=f"ValueError: {n}"):
+                call.result()
+        good, bad = [tools.start("add", row=n) for n in (1, -3)]
+        assert good.result() is True
+        with pytest.raises(errors.Error, match="-3"):
+            bad.result()
+    assert shop.log == [[-3, 1]]
+
+
+def test_stop_iteration_of_a_tool_keeps_its_type(load):
+    text = "@resource(scope='call', autouse=True)\ndef a() -> Iterator[None]:\n    yield"
+    shop = load(f"{text}\n@tool\ndef f() -> None:\n    next(iter([]))")
+    with Harness(shop) as tools, pytest.raises(errors.Error) as raised:
+        tools.call("f")
+    assert raised.value.exception.type == "StopIteration"
+
+
 def test_result_is_cached_only_after_the_resource_has_ended_well(load):
     shop = load("""
     @resource(scope="call")

@@ -346,8 +346,8 @@ class Context:
     ) -> list[str]:
         """Does what submit does for each of many arguments, with up to 1,000 jobs in one write.
 
-        The jobs are stored in their order. After an error the earlier ones stay, and a note of the
-        exception says how many those are.
+        The jobs are stored in their order. After an error, those that are stored already stay, and
+        a note of the exception says how many those are.
 
         Args:
             tool: the tool of all the jobs.

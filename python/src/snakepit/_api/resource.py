@@ -80,7 +80,7 @@ def resource(
     fails even if the resource catches it. An exception after the ``yield`` fails the call, and no
     cancel interrupts that code. A ``def`` resource runs in the tool's thread, which for an ``async
     def`` tool is that of the event loop. A stream has one object until its last chunk. A batch has
-    one for all its calls, and sees only a failure or a cancel of the whole run. A result from the
+    one for all its calls, and sees a failure only if none of them succeeds. A result from the
     cache needs no resource.
 
     A resource with a key takes the key's arguments and the worker's resources. Calls that want the

@@ -44,7 +44,7 @@ from snakepit._calls.batchport import BatchPort
 from snakepit._calls.batchstream import BatchStream
 from snakepit._calls.batchtask import BatchTask
 from snakepit._calls.call import Encoded
-from snakepit._tools.callresources import CallScope
+from snakepit._tools.callresources import CallNeeds, CallScope
 
 if TYPE_CHECKING:
     import contextvars
@@ -54,6 +54,14 @@ if TYPE_CHECKING:
     from snakepit._calls.call import Call
     from snakepit._tools.toolbox import Tool
     from snakepit._tools.toolloop import ToolLoop
+
+
+class NoCallSucceededError(Exception):
+    """Is raised in the resources of a run whose calls have all failed."""
+
+    def __init__(self, items: list[Any]) -> None:
+        super().__init__("each call of the batch has failed")
+        self.items = items
 
 
 class Batch:
@@ -154,17 +162,10 @@ class Batch:
             named[self.tool.signature.context] = ctx
         if self.tool.resources is None:
             return self._run_function(rows, named, loop)
-
-        def work() -> list[Any]:
-            items = self._run_function(rows, named, loop)
-            return [self._encoded(call, item) for call, item in zip(rows, items, strict=True)]
-
-        def raise_if_all_stopped() -> None:
-            if all(call.reason is not None for call in rows):
-                self._port.raise_if_stopped()
-
-        scope = CallScope(self.tool.resources)
-        return within.run(scope, named, self._token, work, raise_if_all_stopped)
+        try:
+            return self._run_within(self.tool.resources, rows, named, loop)
+        except NoCallSucceededError as e:
+            return e.items
 
     def _run_function(
         self, rows: dict[Call, dict[str, Any]], named: dict[str, Any], loop: ToolLoop
@@ -172,14 +173,55 @@ class Batch:
         result = self.tool.function(**named)
         if inspect.isawaitable(result):
             result = self._task.run(result, loop)
-        if not self.tool.signature.stream:
-            encoders = [functools.partial(self._encoded, call) for call in rows]
-            return batchresult.items_of(result, self.tool, encoders)
+        if self.tool.signature.stream and hasattr(result, "__aiter__"):
+            return list(self._task.run(self._stream(rows).run_async(result), loop))
+        return self._split(rows, result)
+
+    def _split(self, rows: dict[Call, dict[str, Any]], result: Any) -> list[Any]:
+        if self.tool.signature.stream:
+            return self._stream(rows).run(result)
+        encoders = [functools.partial(self._encoded, call) for call in rows]
+        return batchresult.items_of(result, self.tool, encoders)
+
+    def _stream(self, rows: dict[Call, dict[str, Any]]) -> BatchStream:
         calls = {call: self._variables[call] for call in rows}
-        stream = BatchStream(self.tool, calls, self._port, self._leave)
-        if hasattr(result, "__aiter__"):
-            return list(self._task.run(stream.run_async(result), loop))
-        return stream.run(result)
+        return BatchStream(self.tool, calls, self._port, self._leave)
+
+    def _run_within(
+        self,
+        needs: CallNeeds,
+        rows: dict[Call, dict[str, Any]],
+        named: dict[str, Any],
+        loop: ToolLoop,
+    ) -> list[Any]:
+        """Runs the tool with one set of resources, which see a failure if no call succeeds."""
+
+        def encoded(items: list[Any]) -> list[Any]:
+            items = [self._encoded(call, item) for call, item in zip(rows, items, strict=True)]
+            if not any(isinstance(item, Encoded) for item in items):
+                raise NoCallSucceededError(items)
+            return items
+
+        def work() -> list[Any]:
+            return encoded(self._run_function(rows, named, loop))
+
+        async def work_async() -> list[Any]:
+            result = self.tool.function(**named)
+            if inspect.isawaitable(result):
+                result = await result
+            if self.tool.signature.stream and hasattr(result, "__aiter__"):
+                return encoded(await self._stream(rows).run_async(result))
+            return encoded(self._split(rows, result))
+
+        def raise_if_stopped() -> None:
+            if all(call.reason is not None for call in rows):
+                self._port.raise_if_stopped()
+
+        scope = CallScope(needs)
+        if needs.is_on_loop:
+            run = within.run_async(scope, named, work_async, raise_if_stopped)
+            return list(self._task.run(run, loop))
+        return within.run(scope, named, self._token, work, raise_if_stopped)
 
     def _kept(self, call: Call, cached: CachedRun, item: Any) -> Encoded | BaseException:
         """Encodes a call's item, and gives it to the cache."""

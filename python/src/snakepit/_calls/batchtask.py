@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import threading
 from typing import TYPE_CHECKING, Any
 
+from snakepit._calls.interrupt import cancel_task
 from snakepit._tools.toolloop import ToolLoop, call_in_loop
 
 if TYPE_CHECKING:
@@ -35,7 +37,7 @@ class BatchTask:
         with self._lock:
             task, self._task = self._task, None
         if task is not None:
-            call_in_loop(task.get_loop(), task.cancel)
+            call_in_loop(task.get_loop(), functools.partial(cancel_task, task))
 
     async def _cancellable(self, work: Awaitable[Any]) -> Any:
         with self._lock:

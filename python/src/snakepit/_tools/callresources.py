@@ -53,6 +53,8 @@ class CallNeeds:
     """The tool's parameters that get their objects."""
     defaults: dict[str, Any]
     """Of the tool's parameters that are keys."""
+    is_on_loop: bool
+    """The tool is ``async def``."""
 
     @functools.cached_property
     def providers(self) -> list[Provider]:
@@ -146,6 +148,8 @@ class CallScope:
                 lease = self._claim(keyed, named, in_thread=keyed.is_async)
             entry = lease.entry
             if lease.is_loader:
+                with mask:
+                    keyed.make_room()
                 keyed.load(entry)
             elif not entry.is_ready:
                 entry.wait()
@@ -288,6 +292,10 @@ def _last(steps: GeneratorType[Any, None, Any], failure: BaseException | None) -
         steps.send(None) if failure is None else steps.throw(failure)
     except StopIteration:
         return
+    except RuntimeError as e:
+        if not _is_converted(failure, e):
+            raise
+        return
     finally:
         del failure  # as in CallScope.exit
     steps.close()
@@ -299,11 +307,20 @@ async def _last_async(steps: AsyncGeneratorType[Any, None], failure: BaseExcepti
         await (steps.asend(None) if failure is None else steps.athrow(failure))
     except StopAsyncIteration:
         return
+    except RuntimeError as e:
+        if not _is_converted(failure, e):
+            raise
+        return
     finally:
         del failure  # as in CallScope.exit
     if steps.ag_frame is not None:  # athrow gives None for a generator that had ended
         await steps.aclose()
         _refuse_second_yield(steps.__name__)
+
+
+def _is_converted(failure: BaseException | None, raised: RuntimeError) -> bool:
+    """Recognizes what Python makes of a tool's StopIteration that passes through a generator."""
+    return isinstance(failure, StopIteration | StopAsyncIteration) and raised.__cause__ is failure
 
 
 def _refuse_second_yield(name: str) -> NoReturn:

@@ -123,10 +123,13 @@ class KeyedObjects:
         self._entries.move_to_end(entry.key, last=False)
         return None
 
-    def load(self, entry: Entry) -> None:
-        """Makes room, and then an entry's object. An Exception goes into the entry."""
-        began = time.perf_counter()
+    def make_room(self) -> None:
+        """Ends old objects, before a load needs their memory."""
         self.end(self._evict())
+
+    def load(self, entry: Entry) -> None:
+        """Makes an entry's object. An Exception goes into the entry."""
+        began = time.perf_counter()
         try:
             entry.value = self._make(
                 dict(zip(self.arguments, entry.key, strict=False)), entry.exits
@@ -145,6 +148,7 @@ class KeyedObjects:
         def load() -> None:
             try:
                 if entry.users > 1:
+                    self.make_room()
                     self.load(entry)
             finally:
                 self.settle(entry)

@@ -145,7 +145,12 @@ def make_tool(
     _warn_of_hints(s)
     used = resources.used_by(needs)
     _check_fit(d, s, options, in_session=any(p.scope == "session" for p in used))
-    of_call = _call_needs(d, shape.reshaped(hints, needs), resources, needs, options)
+    of_call = None
+    if any(p.is_per_call() for p in used):
+        defaults = key_defaults(d.name, used, shape.reshaped(hints, needs).parameters)
+        _check_batch_keys(d, defaults.keys() - options)
+        per_call = {name: p for name, p in needs.items() if p.is_per_call()}
+        of_call = CallNeeds(resources, per_call, defaults, is_on_loop=s.is_async)
     passing = calling.passing_of(function, shape, s, by_name=d.by_name)
     if passing.with_defaults & shape.left_out and s.leaves_out:
         shape = replace(shape, left_out=shape.left_out - passing.with_defaults)
@@ -171,25 +176,13 @@ def make_tool(
     return replace(made, views=_views(d, hints)) if d.in_place else made
 
 
-def _call_needs(
-    d: Definition,
-    shape: Shape,
-    resources: Resources,
-    needs: dict[str, Provider],
-    options: frozenset[str],
-) -> CallNeeds | None:
-    """Finds what each call makes or borrows. shape has only the tool's arguments."""
-    providers = tuple(p for p in resources.used_by(needs) if p.is_per_call())
-    if not providers:
-        return None
-    defaults = key_defaults(d.name, providers, shape.parameters)
-    if d.batch and (lists := defaults.keys() - options):
+def _check_batch_keys(d: Definition, not_options: set[str]) -> None:
+    if d.batch and not_options:
         msg = (
-            f"tool {d.name!r}: a batch has one key for a resource, so {min(lists)!r} must be one "
-            "value and not a list; calls with different values then get different batches"
+            f"tool {d.name!r}: a batch has one key for a resource, so {min(not_options)!r} must be "
+            "one value and not a list; calls with different values then get different batches"
         )
         raise DefinitionError(msg)
-    return CallNeeds(resources, {n: p for n, p in needs.items() if p in providers}, defaults)
 
 
 def _check_fit(d: Definition, s: Signature, options: frozenset[str], *, in_session: bool) -> None:
