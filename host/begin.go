@@ -64,6 +64,7 @@ func (c *Call) try(ctx context.Context) (*attempt, error) {
 	}
 	t := pool.NewTicket(c.target.pool, c.id, c.req, line)
 	defer t.Close()
+	t.ReadKeys(&c.req)
 	if c.tries.revoked {
 		t.WasRevoked()
 	} else if c.isRevocable() {

@@ -27,6 +27,9 @@ type Worker struct {
 	StartedAt                time.Time
 	NotForked, BufferScope   string // as in driver.Description
 	Sandbox                  string // as in driver.Description
+	// Keys names the keyed resources that the worker is expected to have, such as "model(acme)". They are callers' text, and
+	// only for operators.
+	Keys []string
 }
 
 // WorkerState is how far a worker has come. It only ever goes forward: a dead

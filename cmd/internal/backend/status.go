@@ -129,6 +129,7 @@ type WorkerStatus struct {
 	Executable   string    `json:"executable,omitempty" doc:"the interpreter or program that it was started with"`
 	NotForked    string    `json:"not_forked,omitempty" doc:"why it was executed although its pool has start: fork, and what to do"`
 	Sandbox      string    `json:"sandbox,omitempty" doc:"the level of its sandbox as the host has found it, landlock or namespaces; absent if it has none"`
+	Keys         []string  `json:"keys,omitempty" doc:"the keyed resources that the host expects it to have, such as model(acme): up to 32 of each resource, the latest used first; only for the role operate"`
 	StartedAt    time.Time `json:"started_at" doc:"when it started"`
 	Age          float64   `json:"age" doc:"seconds since then"`
 }
@@ -197,7 +198,7 @@ func workerOf(w poolstatus.Worker) WorkerStatus {
 		ID: string(w.ID), Pool: w.Pool, Node: w.Node, PID: w.Process.PID, State: string(w.State), Slots: w.Slots, Busy: w.Busy,
 		Calls: w.Calls, Errors: w.Errors, LastError: string(w.LastError), RunTime: Seconds(w.RunTime), SessionCount: w.Sessions,
 		RSSBytes: w.RSS, Devices: output.Filled(w.Devices), Runtime: w.Runtime, SDK: w.SDK, Executable: w.Executable, StartedAt: w.StartedAt,
-		NotForked: w.NotForked, Sandbox: w.Sandbox,
+		NotForked: w.NotForked, Sandbox: w.Sandbox, Keys: w.Keys,
 	}
 }
 

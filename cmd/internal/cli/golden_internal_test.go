@@ -161,7 +161,7 @@ func TestTextFromToolsCantDriveTheTerminal(t *testing.T) {
 		printToolTable(&b, []snakepit.Tool{tool}), printTools(&b, []snakepit.Tool{tool}),
 		printStatus(&b, st, time.Time{}), printPools(&b, st.Pools, time.Time{}), printOverridden(&b, st.Pools), printOverrides(&b, []backend.PoolOverride{{Pool: evil, Knob: evil, Value: evil, Own: evil, From: evil, Note: evil}}), printEvents(&b, st.Pools), printSessions(&b, []backend.SessionStatus{{ID: evil, Worker: evil, Pool: evil}}, time.Time{}),
 		printSession(&b, backend.SessionDetails{SessionStatus: backend.SessionStatus{ID: evil, Pool: evil, Node: evil}, Affinity: evil, State: []backend.SessionValue{{Key: evil, Value: evil + "\u009b2J"}}}, time.Time{}),
-		printWorkers(&b, []backend.WorkerStatus{{ID: evil, State: evil, LastError: evil}}, time.Time{}),
+		printWorkers(&b, []backend.WorkerStatus{{ID: evil, State: evil, LastError: evil, Keys: []string{evil}}}, time.Time{}),
 		printReport(&b, assembly.Report{Cgroups: []assembly.Cgroup{{Path: evil}}, Folders: []assembly.Folder{{
 			State: assembly.Abandoned, DataDir: evil, RunDir: evil, Note: evil, Processes: []assembly.Process{{Command: evil, Token: evil}},
 			Removed: []string{evil}, Records: []string{evil},

@@ -26,7 +26,10 @@ func (p *program) workersCommand() *cobra.Command {
 
   STATE     starting, spare, ready, draining (takes no new calls), stopping or dead
   CALLS     calls started on the worker; a call that was tried on two workers counts at both
-  ERRORS    calls that ended with an error; LAST is the latest reason`,
+  ERRORS    calls that ended with an error; LAST is the latest reason
+
+Below the table are the keys of each worker's keyed resources, the latest used first. The host
+infers them from the calls that it has sent, and shows them only to the role operate.`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}, func(ctx context.Context, _ []string) error {
@@ -94,7 +97,26 @@ func printWorkers(w io.Writer, list []backend.WorkerStatus, now time.Time) error
 	if err := output.Table(w, rows); err != nil {
 		return err
 	}
+	if err := printKeys(w, list); err != nil {
+		return err
+	}
 	return printFallbacks(w, list)
+}
+
+// printKeys prints a line for each worker that has keyed resources.
+func printKeys(w io.Writer, list []backend.WorkerStatus) error {
+	gap := "\n"
+	for _, x := range list {
+		if len(x.Keys) == 0 {
+			continue
+		}
+		line := fmt.Sprintf("keys of %s: %s", x.ID, strings.Join(x.Keys, " "))
+		if _, err := fmt.Fprintf(w, "%s%s\n", gap, output.Clean(line)); err != nil {
+			return err
+		}
+		gap = ""
+	}
+	return nil
 }
 
 // printFallbacks names the workers that were to be forked and aren't, by reason.

@@ -2500,7 +2500,10 @@ type WorkerStatus struct {
 	// As in DescribeResponse.
 	BufferScope string `protobuf:"bytes,20,opt,name=buffer_scope,json=bufferScope,proto3" json:"buffer_scope,omitempty"`
 	// The level of its sandbox, as its host has found it: "landlock" or "namespaces"; empty for none.
-	Sandbox       string `protobuf:"bytes,21,opt,name=sandbox,proto3" json:"sandbox,omitempty"`
+	Sandbox string `protobuf:"bytes,21,opt,name=sandbox,proto3" json:"sandbox,omitempty"`
+	// The keyed resources that its host expects it to have, the latest used first: "model(acme)". They are cut, and only
+	// the role operate gets them.
+	Keys          []string `protobuf:"bytes,22,rep,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2680,6 +2683,13 @@ func (x *WorkerStatus) GetSandbox() string {
 		return x.Sandbox
 	}
 	return ""
+}
+
+func (x *WorkerStatus) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
 }
 
 // ListSessionsRequest asks for sessions.
@@ -5142,7 +5152,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x12ListWorkersRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\"J\n" +
 	"\x13ListWorkersResponse\x123\n" +
-	"\aworkers\x18\x01 \x03(\v2\x19.snakepit.v1.WorkerStatusR\aworkers\"\xc4\x04\n" +
+	"\aworkers\x18\x01 \x03(\v2\x19.snakepit.v1.WorkerStatusR\aworkers\"\xd8\x04\n" +
 	"\fWorkerStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
@@ -5170,7 +5180,8 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\n" +
 	"not_forked\x18\x13 \x01(\tR\tnotForked\x12!\n" +
 	"\fbuffer_scope\x18\x14 \x01(\tR\vbufferScope\x12\x18\n" +
-	"\asandbox\x18\x15 \x01(\tR\asandbox\"m\n" +
+	"\asandbox\x18\x15 \x01(\tR\asandbox\x12\x12\n" +
+	"\x04keys\x18\x16 \x03(\tR\x04keys\"m\n" +
 	"\x13ListSessionsRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06search\x18\x02 \x01(\tR\x06search\x12\x14\n" +

@@ -17,6 +17,14 @@ type Entry[T any] struct {
 // Leave takes the entry out of its queue, and reports whether it was in one.
 func (e *Entry[T]) Leave() bool { return e.queue != nil && e.queue.remove(e) }
 
+// Behind returns the next entry of the same flow and class, or nil.
+func (e *Entry[T]) Behind() *Entry[T] {
+	if next := e.link.Next(); next != nil {
+		return next.Value
+	}
+	return nil
+}
+
 // Class says which entries are served first.
 type Class int8
 

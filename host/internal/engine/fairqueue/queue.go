@@ -27,6 +27,29 @@ func (q *Queue[T]) Pop() (value T) {
 	if c == noClass {
 		return value
 	}
+	e := q.rounds[c].turns.Head.Value.entries.Head.Value
+	q.Take(e)
+	return e.Value
+}
+
+// InTurn yields all entries, the next one first: class by class, within a class flow by flow, and each flow's entries in their
+// order. The queue mustn't change meanwhile.
+func (q *Queue[T]) InTurn(yield func(*Entry[T]) bool) {
+	for c := classes - 1; c >= 0; c-- {
+		if q.rounds[c].passed >= yieldAtMost && !q.rounds[c].each(yield) {
+			return
+		}
+	}
+	for c := range classes {
+		if q.rounds[c].passed < yieldAtMost && !q.rounds[c].each(yield) {
+			return
+		}
+	}
+}
+
+// Take removes an entry of the queue, and counts that as a turn of its class and its flow. Flows before it keep their places.
+func (q *Queue[T]) Take(e *Entry[T]) {
+	c := e.Class
 	q.rounds[c].passed = 0
 	for lower := c + 1; lower < classes; lower++ {
 		if q.rounds[lower].turns.count > 0 {
@@ -34,7 +57,7 @@ func (q *Queue[T]) Pop() (value T) {
 		}
 	}
 	q.count--
-	return q.rounds[c].take(&q.spare).Value
+	q.rounds[c].take(e, &q.spare)
 }
 
 // Nested reports whether an entry of class Nested waits.

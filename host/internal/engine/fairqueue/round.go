@@ -71,10 +71,22 @@ func (r *round[T]) begin(e *Entry[T], spare *[]*flowQueue[T]) *flowQueue[T] {
 	return f
 }
 
-// take removes the first entry of the flow that has the turn. The round must not be empty.
-func (r *round[T]) take(spare *[]*flowQueue[T]) *Entry[T] {
-	f := r.turns.Head.Value
-	e := f.entries.Pop().Value
+// each yields the entries flow by flow, and reports whether yield has taken all.
+func (r *round[T]) each(yield func(*Entry[T]) bool) bool {
+	for f := r.turns.Head; f != nil; f = f.Next() {
+		for e := f.Value.entries.Head; e != nil; e = e.Next() {
+			if !yield(e.Value) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// take removes an entry of the round, at the cost of its flow's turn.
+func (r *round[T]) take(e *Entry[T], spare *[]*flowQueue[T]) {
+	f := e.flow
+	f.entries.Remove(&e.link)
 	f.left--
 	if f.entries.count == 0 {
 		r.end(f, spare)
@@ -83,7 +95,6 @@ func (r *round[T]) take(spare *[]*flowQueue[T]) *Entry[T] {
 		r.turns.Remove(&f.place)
 		r.turns.Push(&f.place)
 	}
-	return e
 }
 
 // leave takes an entry out, and reports whether it was here.

@@ -41,6 +41,8 @@ func (p *Pool) forgetWait(w *waiter) {
 	p.movers.Remove(&w.mover)
 	p.arrivals.Remove(&w.order)
 	p.auto.countWaiter(w.ticket, -1)
+	p.countKeyed(w.ticket, -1)
+	w.ticket.keyed.leaveHolder()
 	if w.ticket.line != nil {
 		p.countWait(w, -1)
 	}

@@ -71,7 +71,8 @@ type waiter struct {
 
 // Checkout grants a slot. It prefers the session's home, then a worker that runs no call,
 // the latest used first, then any worker with room. If there is none, it blocks until the
-// call's turn has come, and takes the slot that gets free.
+// call's turn has come, and takes the slot that gets free. After ReadKeys, a call without a
+// session prefers a worker that has its key.
 //
 // It fails with queue_full, queue_timeout, no_workers, worker_busy,
 // session_worker_unavailable, session_moved, fenced, call_cycle, conflict, draining or the error of ctx.
@@ -179,6 +180,9 @@ func (p *Pool) takeOrQueue(at Placement, t *Ticket) (*Grant, *waiter, error) {
 	if at.Strict == driver.AffinityHome && at.homeGone() {
 		at.Strict = ""
 	}
+	if t.keyed != nil {
+		p.noteKeys(t.keyed)
+	}
 	t.movesFrom = nil
 	t.revocable = t.mayRevoke && (t.session == "" || at.Settled && !at.homeGone())
 	return p.place(at, t)
@@ -249,6 +253,9 @@ func (at Placement) refuse() error {
 // ancestor. Nor is a call that would rather fail than wait, nor any call while others wait
 // for a slot.
 func (p *Pool) pick(at Placement, t *Ticket) *Member {
+	if t.choosesByKey() {
+		return p.pickByKey(t)
+	}
 	if at.Home != nil && at.Home.available() {
 		if at.Strict == "" && at.Home.isOccupied() && p.idle.Head != nil {
 			return p.idle.Head.Value // the home's free slots are only for batches
@@ -318,6 +325,7 @@ func (p *Pool) enqueue(at Placement, t *Ticket) (*waiter, error) {
 	w.shortWaitOver = p.nextShortWaitEnd(w)
 	p.noteArrival(w)
 	p.auto.countWaiter(t, 1)
+	p.countKeyed(t, 1)
 	return w, nil
 }
 

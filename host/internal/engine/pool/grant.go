@@ -29,6 +29,7 @@ type Grant struct {
 	run         atomic.Value  // the driver.Running of a revocable grant, once it's started
 	revoked     bool          // its worker has given the call back; set before Release
 	took        time.Duration // how long its run had the slot; set before Release
+	use         *keyUse       // nil in a pool without keyed resources
 
 	// TimeLeft sets these, in the goroutine that later reclaims the slot.
 	wasWaiting bool          // the call waited for a batch at the last look
@@ -103,6 +104,9 @@ func (p *Pool) grant(m *Member, t *Ticket) *Grant {
 	g.place.Value = g
 	m.enter()
 	m.claimFor(t)
+	if p.keys != nil {
+		g.use = p.keys.beginUse(m, t)
+	}
 	if t.isStored {
 		m.storedJobs.Add(1)
 	}
@@ -149,6 +153,9 @@ func (p *Pool) endGrant(g *Grant) {
 	p.unstall(g)
 	p.noteEnd(g)
 	g.countEnded()
+	if g.use != nil {
+		p.keys.endUse(g)
+	}
 	if m.prefetched.Remove(&g.place) {
 		p.countHeld(g, -1)
 		return
@@ -217,6 +224,9 @@ func (p *Pool) nextWaiter(m *Member) *waiter {
 	}
 	if m.pins.Preferred(&p.queue, p.ready) {
 		return m.pins.Pop()
+	}
+	if p.hasKeyedWaiters() {
+		return p.nextByKey(m)
 	}
 	if p.queue.Len() == 0 {
 		return p.nextMover(m)

@@ -274,6 +274,7 @@ func (p *Pool) withdrawLocked(m *Member, to poolstatus.WorkerState, still func()
 	if to != poolstatus.WorkerDraining || !m.servesPinned {
 		p.rejectPinned(m, out)
 	}
+	p.forgetKeys(m, out)
 	return true
 }
 

@@ -63,6 +63,8 @@ type Member struct {
 	unbatched   int                     // other calls in the worker that may be long
 	parked      fairqueue.Fifo[*waiter] // busy calls that are still in Checkout
 
+	cache *workerCache // nil: it has had no call with a keyed resource
+
 	id              driver.WorkerID
 	pool            *Pool
 	seat            int // for a spare worker, it's set when a seat takes the worker

@@ -37,9 +37,12 @@ func (p *Pool) GiveBackProbe(probe uint64) { p.breaker.GiveBack(probe) }
 // worker. probe is what AdmitCall has returned.
 //
 // It reads the outcome only if the run is revocable or a stored job's, the breaker has counted a failure,
-// Barrier.ErrorTypes are configured, or no call on the worker has ended well yet.
+// Barrier.ErrorTypes are configured, the pool has keyed resources, or no call on the worker has ended well yet.
 func (g *Grant) CheckOutcome(run driver.Run, probe uint64) {
 	p := g.member.pool
+	if g.use != nil {
+		g.use.hasFailed = run.End() != nil
+	}
 	if probe == 0 && !g.revocable && !g.ticket.isStored && g.member.served.Load() && p.breaker.Quiet() && len(p.Config().Barrier.ErrorTypes) == 0 {
 		return
 	}

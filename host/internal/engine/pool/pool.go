@@ -21,7 +21,8 @@ import (
 //
 // Two invariants hold. While a call waits for any worker, no slot is free; while a call
 // waits for a certain worker, that worker has no free slot, because a release grants the slot
-// at once. And each grant is released exactly once.
+// at once. And each grant is released exactly once. A call that awaits a worker with its key
+// counts as waiting for that worker.
 type Pool struct {
 	awaitsOnOneSlot atomic.Bool // as in the description of its newest worker
 
@@ -75,6 +76,7 @@ type Pool struct {
 	notifyWaiting  bool // the reconciler is to be woken when a call waits
 	usage          usage
 	auto           autoPrefetch
+	keys           *keyCaches              // nil until a call has needed a keyed resource
 	arrivals       fairqueue.Fifo[*waiter] // calls that wait for any worker, in order of arrival
 	parkedForAny   fairqueue.Fifo[*waiter] // parked calls that take any worker, in the order of their turns
 	parkedRound    uint64                  // the latest round in which a parked call has had its turn

@@ -88,6 +88,10 @@ func (rec *reconciler) growth(s Scale, now time.Time, next *alarm) int {
 	if p.want == 0 {
 		return 1
 	}
+	if p.hasKeyedWaiters() && p.idle.Head != nil { // The calls pass a worker over already.
+		next.before(now.Add(max(s.QueueDelay, shortWait)))
+		return 0
+	}
 	if since.Before(rec.load.since) {
 		since = rec.load.since
 	}

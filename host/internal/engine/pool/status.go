@@ -104,7 +104,7 @@ func (m *Member) status(worker driver.Worker) poolstatus.Worker {
 	s := poolstatus.Worker{
 		ID: m.id, Pool: m.pool.name, Node: m.pool.env.Node, Process: m.process, State: m.state,
 		Slots: m.slots, Busy: min(m.busy, m.slots), Calls: m.runs.Started(), Errors: failed, LastError: last,
-		RunTime: m.runs.Time(), Sessions: m.sessions, StartedAt: m.launched,
+		RunTime: m.runs.Time(), Sessions: m.sessions, StartedAt: m.launched, Keys: m.keyLabels(),
 	}
 	if worker != nil {
 		d := worker.Description()

@@ -49,6 +49,8 @@ type Ticket struct {
 	timer      *time.Timer
 	since      time.Time // when it began to wait without the timer; zero: it didn't
 
+	keyed *keyedCall // nil: its tool takes no keyed resource
+
 	move      *move   // nil: the call waits for its home alone
 	movesFrom *Member // the home of its latest checkout, if that has granted another worker
 

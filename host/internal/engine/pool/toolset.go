@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/snakepit-go/snakepit/host/internal/engine/callkeys"
 	"github.com/snakepit-go/snakepit/internal/driver"
 )
 
@@ -19,6 +20,8 @@ type Toolset struct {
 	takesAny bool            // the adapter decides about names that it hasn't listed
 	closes   bool            // the adapter has a close hook of its own
 	saves    bool            // the adapter has a save hook
+
+	keyReaders map[string]*callkeys.Reader // by tool; nil: no tool takes a keyed resource
 }
 
 func newToolset(d driver.Description) *Toolset {
@@ -33,9 +36,21 @@ func newToolset(d driver.Description) *Toolset {
 	for i := range tools {
 		if !driver.IsReserved(tools[i].Name) {
 			s.byName[tools[i].Name] = &tools[i]
+			s.addKeyReader(tools[i])
 		}
 	}
 	return s
+}
+
+func (s *Toolset) addKeyReader(tool driver.Tool) {
+	reader := callkeys.NewReader(tool)
+	if reader == nil {
+		return
+	}
+	if s.keyReaders == nil {
+		s.keyReaders = map[string]*callkeys.Reader{}
+	}
+	s.keyReaders[tool.Name] = reader
 }
 
 // HasOwnCloseHook reports whether the adapter's close hook does more than end a session's resources.
