@@ -22,7 +22,7 @@ const (
 // keyCaches is what a pool knows about keyed resources.
 type keyCaches struct {
 	copies  map[callkeys.ID][]*cachedKey // on the workers in service
-	runs    map[string]*median           // by tool: calls that have waited for no load
+	runs    map[string]*recentMedian           // by tool: calls that have waited for no load
 	loads   map[string]*loadTime         // by resource
 	waiting int                          // queued calls that choose their worker by a key
 }
@@ -57,14 +57,14 @@ type keyUse struct {
 	hasFailed bool     // set before Release
 }
 
-// median is the median of the latest durations. A mean would follow a load that the pool doesn't know of, as after a ttl.
-type median struct {
+// recentMedian is the median of the latest durations. A mean would follow a load that the pool doesn't know of, as after a ttl.
+type recentMedian struct {
 	latest [7]time.Duration
 	count  int
 	value  time.Duration
 }
 
-func (m *median) add(d time.Duration) {
+func (m *recentMedian) add(d time.Duration) {
 	m.latest[m.count%len(m.latest)] = d
 	m.count++
 	all := m.latest
@@ -75,12 +75,12 @@ func (m *median) add(d time.Duration) {
 
 // loadTime is how much longer a call takes if it loads a resource.
 type loadTime struct {
-	cold median
-	warm *median // of the tool that has loaded it last
+	cold recentMedian
+	warm *recentMedian // of the tool that has loaded it last
 }
 
 func newKeyCaches() *keyCaches {
-	return &keyCaches{copies: map[callkeys.ID][]*cachedKey{}, runs: map[string]*median{}, loads: map[string]*loadTime{}}
+	return &keyCaches{copies: map[callkeys.ID][]*cachedKey{}, runs: map[string]*recentMedian{}, loads: map[string]*loadTime{}}
 }
 
 func (c *keyCaches) loadTime(resource string) time.Duration {
@@ -184,7 +184,7 @@ func (c *keyCaches) learn(g *Grant) {
 		if g.Pool().Tools().Find(tool) == nil { // An adapter may take any name.
 			return
 		}
-		c.runs[tool] = &median{}
+		c.runs[tool] = &recentMedian{}
 	}
 	if g.use.isWarm {
 		c.runs[tool].add(g.took)

@@ -31,7 +31,7 @@ type keyedCall struct {
 	place     fairqueue.Link[*keyedCall] // in that holder's awaitedBy
 	run       time.Duration              // its part of that holder's backlog
 	timer     *time.Timer                // ends that wait
-	hasWaited bool                       // it has passed a worker over; it gets no second such wait
+	hasWaited bool                       // it has passed a worker over; once its patience has ended, it takes any worker
 	overtaken time.Duration              // how long the calls run that have overtaken it
 }
 
@@ -298,11 +298,21 @@ func (p *Pool) chooseFor(m *Member) *waiter {
 			return nil
 		case looks == maxLooks: // So many calls wait for other workers that m is needed.
 			return w
-		case w.ticket.keyed.awaits == nil && !p.awaitHolder(w.ticket.keyed, w.since):
+		case !p.passesOver(w):
 			return p.hitBefore(w, m)
 		}
 	}
 	return nil
+}
+
+// passesOver reports whether a queued call waits for a holder. It decides anew if that worker has evicted the key meanwhile.
+func (p *Pool) passesOver(w *waiter) bool {
+	c := w.ticket.keyed
+	if c.awaits != nil && !p.isHit(w, c.awaits) {
+		c.leaveHolder()
+		c.hasWaited = false
+	}
+	return c.awaits != nil || p.awaitHolder(c, w.since)
 }
 
 func (p *Pool) isHit(w *waiter, m *Member) bool {
