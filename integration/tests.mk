@@ -22,8 +22,8 @@ CALLERS ?= 16
 MIB ?= 2048
 # The parts of `make bench`, or "all". Each is a target with "measure-" before its name.
 PARTS ?= calls shapes growth mixed
-ALL_PARTS := calls doors shapes gaps large growth mixed workers memory remembered interpreter failover durable ids jobs backlog packs models
-# Not empty: `make bench` installs Ray, or etcd, and measures it beside the part calls.
+ALL_PARTS := calls doors shapes gaps large growth mixed workers memory remembered interpreter failover durable ids jobs backlog packs models keys
+# Not empty: `make bench` installs Ray, or etcd, and measures it beside the part calls, and Ray Serve beside the part keys.
 RAY ?=
 ETCD ?=
 # Not empty: `make bench-check` makes today's calls of single callers a fifth slower, and so must fail.
@@ -306,6 +306,15 @@ measure-workers: build dev
 
 measure-memory: build dev
 	$(call measure,Memory,1,hostbench)
+
+$(BIN)/rayserve/.ready:
+	@.ci/step "making the environment for Ray Serve" .ci/python venv $(@D)
+	@.ci/step "installing Ray Serve" .ci/python install $(@D) 'ray[serve]' numpy
+	@touch $@
+
+measure-keys: build dev
+	@$(if $(RAY),$(call installs,$(BIN)/rayserve/.ready,Ray Serve) && export SNAKEPIT_TEST_RAY_PYTHON=$(BIN)/rayserve/bin/python;) \
+	$(call measure,Keys,1,hostbench)
 
 measure-remembered: build
 	@$(call installs,$(BIN)/models/.ready,torch) || exit 0; \

@@ -59,6 +59,7 @@ func parts() []part {
 			row{"search/plain", "texts a second, to two plain Python processes with full batches", ""},
 			row{"search/mosec", "texts a second, to mosec", ""},
 		)}, nil},
+		{"keys", []table{keyTable()}, nil},
 	}
 }
 
@@ -120,6 +121,17 @@ func workerTable() table {
 		row{"open-all-s", "opening 100,000 sessions, with `prefetch: 64`", "s"},
 		row{"restore-all-s", "restoring them from a backup", "s"},
 		row{"start-with-all-s", "starting a host with them", "s"},
+	)
+}
+
+func keyTable() table {
+	return list(
+		row{"keys-loads", "loads, to those of one shared cache of 20", ""},
+		row{"keys-ray-loads", "the same for Ray Serve's multiplexing", ""},
+		row{"keys-rate", "calls a second", ""},
+		row{"keys-rate/ray", "calls a second, to Ray Serve's multiplexing", ""},
+		row{"keys-host-memory", "the host's memory after 20,000 different keys, to that after 10,000", ""},
+		row{"keys-workers-memory", "the same for the workers", ""},
 	)
 }
 
