@@ -22,7 +22,7 @@ const (
 // keyCaches is what a pool knows about keyed resources.
 type keyCaches struct {
 	copies  map[callkeys.ID][]*cachedKey // on the workers in service
-	runs    map[string]*recentMedian           // by tool: calls that have waited for no load
+	runs    map[string]*recentMedian     // by tool: calls that have waited for no load
 	loads   map[string]*loadTime         // by resource
 	waiting int                          // queued calls that choose their worker by a key
 }
