@@ -69,8 +69,8 @@ func (p *Pool) noteKeys(c *keyedCall) {
 // pickByKey is pick for a call that chooses by its key.
 func (p *Pool) pickByKey(t *Ticket) *Member {
 	c := t.keyed
-	holder := p.leastBusyHolder(c)
-	if holder != nil && holder.available() && !p.mustPark(holder, t) {
+	holder, isFree := p.bestHolder(c)
+	if isFree {
 		if holder.busy > 0 && p.spreads(c) {
 			return p.workerForLoad(c)
 		}
@@ -94,14 +94,19 @@ func (m *Member) takesKeyedCalls() bool {
 	return m.state == poolstatus.WorkerReady && !m.frozen && m.takesStrangers() && !m.ended()
 }
 
-// leastBusyHolder returns nil if no worker has the key.
-func (p *Pool) leastBusyHolder(c *keyedCall) (best *Member) {
+// bestHolder prefers a holder that would begin the call at once, and then the least busy. It returns nil if there is none.
+func (p *Pool) bestHolder(c *keyedCall) (best *Member, isFree bool) {
 	for _, k := range p.keys.copies[c.key.ID] {
-		if m := k.member; m.takesKeyedCalls() && (best == nil || m.busy < best.busy) {
-			best = m
+		m := k.member
+		if !m.takesKeyedCalls() {
+			continue
+		}
+		begins := m.available() && !p.mustPark(m, c.ticket)
+		if best == nil || begins && !isFree || begins == isFree && m.busy < best.busy {
+			best, isFree = m, begins
 		}
 	}
-	return best
+	return best, isFree
 }
 
 // spreads reports whether a key is to be loaded on one more worker, since the lack of that copy has cost as much time as a
@@ -321,9 +326,10 @@ func (p *Pool) isHit(w *waiter, m *Member) bool {
 
 // hitBefore returns a later call of the same queue name and priority whose key m has, or else cold itself. Such calls would
 // otherwise wait for cold's load, which may also evict their key. Together they delay cold by one load's time at most.
+// No call overtakes cold while another worker is free, since nothing would offer cold to that worker again.
 func (p *Pool) hitBefore(cold *waiter, m *Member) *waiter {
 	c := cold.ticket.keyed
-	if time.Since(cold.since) >= cold.ticket.Timeout()/2 {
+	if time.Since(cold.since) >= cold.ticket.Timeout()/2 || p.hasFreeWorkerBeside(m) {
 		return cold
 	}
 	left := p.keys.loadTime(c.key.Resource) - c.overtaken
@@ -336,4 +342,13 @@ func (p *Pool) hitBefore(cold *waiter, m *Member) *waiter {
 		e = e.Behind()
 	}
 	return cold
+}
+
+func (p *Pool) hasFreeWorkerBeside(m *Member) bool {
+	for _, first := range []*fairqueue.Link[*Member]{p.idle.Head, p.partly.Head, p.occupied.Head} {
+		if first != nil && (first.Value != m || first.Next() != nil) {
+			return true
+		}
+	}
+	return false
 }
