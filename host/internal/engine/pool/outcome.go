@@ -38,6 +38,9 @@ func (p *Pool) GiveBackProbe(probe uint64) { p.breaker.GiveBack(probe) }
 func (g *Grant) CheckOutcome(run driver.Run, probe uint64) {
 	p := g.member.pool
 	err := run.End()
+	if g.use != nil {
+		g.use.hasFailed = err != nil
+	}
 	if err == nil && probe == 0 && g.member.served.Load() && p.breaker.Quiet() {
 		return
 	}
