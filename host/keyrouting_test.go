@@ -125,9 +125,9 @@ func (r *rig) warmUp(tenant string) {
 	r.must(r.scoring(tenant, 0))
 }
 
-// occupyHolder starts a call for a tenant that takes longer than the pool expects.
-func (r *rig) occupyHolder(tenant string, takes time.Duration) <-chan error {
-	done := r.start(r.Context(), r.scoring(tenant, takes))
+// occupyHolder starts a call for the tenant a that takes longer than the pool expects.
+func (r *rig) occupyHolder(takes time.Duration) <-chan error {
+	done := r.start(r.Context(), r.scoring("a", takes))
 	synctest.Wait()
 	return done
 }
@@ -233,7 +233,7 @@ func TestCallWaitsForItsKeyOnlyWhileThatIsQuicker(t *testing.T) {
 			m := &tenantModels{workers: 2, run: c.run}
 			inBubble(t, m.configure, func(r *rig) {
 				r.warmUp("a")
-				done := r.occupyHolder("a", c.overrun)
+				done := r.occupyHolder(c.overrun)
 				r.wantTook(r.scoring("a", 0), c.least, c.most)
 				r.all([]<-chan error{done})
 			})
@@ -245,7 +245,7 @@ func TestCallThatAwaitsItsKeyHoldsUpNoOther(t *testing.T) {
 	m := &tenantModels{workers: 2, run: time.Millisecond}
 	inBubble(t, m.configure, func(r *rig) {
 		r.warmUp("a")
-		calls := []<-chan error{r.occupyHolder("a", 150*time.Millisecond), r.occupyHolder("a", 0)}
+		calls := []<-chan error{r.occupyHolder(150*time.Millisecond), r.occupyHolder(0)}
 		calls = append(calls, r.start(r.Context(), driver.Request{Tool: "short"}))
 		synctest.Wait()
 		r.wantTook(driver.Request{Tool: "echo"}, 100*time.Millisecond, 100*time.Millisecond)
@@ -264,7 +264,7 @@ func TestCallIsNotRefusedForItsKeyWhileAWorkerIsFree(t *testing.T) {
 	}
 	inBubble(t, tight, func(r *rig) {
 		r.warmUp("a")
-		r.all([]<-chan error{r.occupyHolder("a", time.Second), r.occupyHolder("a", 0), r.occupyHolder("a", 0)})
+		r.all([]<-chan error{r.occupyHolder(time.Second), r.occupyHolder(0), r.occupyHolder(0)})
 	})
 }
 
@@ -272,7 +272,7 @@ func TestCallLeavesADeadHolderAtOnce(t *testing.T) {
 	m := &tenantModels{workers: 2, run: time.Millisecond}
 	inBubble(t, m.configure, func(r *rig) {
 		r.warmUp("a")
-		lost, waiting := r.occupyHolder("a", time.Second), r.occupyHolder("a", 0)
+		lost, waiting := r.occupyHolder(time.Second), r.occupyHolder(0)
 		began := time.Now()
 		m.mu.Lock()
 		holder := slices.Collect(maps.Keys(m.caches))[0]

@@ -51,8 +51,12 @@ func printRecord(w io.Writer, j jobwire.RecordView, now time.Time) error {
 		{"error", failureText(j.Error)},
 	}
 	for _, row := range [][2]string{
-		{"run of", j.RunOf}, {"needs", neededText(j)}, {"blocked by", j.BlockedBy}, {"waits for", j.WaitsFor},
-		{"arguments", string(j.Arguments)}, {"result", string(j.Result)},
+		{"run of", j.RunOf},
+		{"needs", neededText(j)},
+		{"blocked by", j.BlockedBy},
+		{"waits for", j.WaitsFor},
+		{"arguments", string(j.Arguments)},
+		{"result", string(j.Result)},
 	} {
 		if row[1] != "" {
 			rows = append(rows, []string{row[0], names.Line(row[1], maxShownOfRecord)})

@@ -181,7 +181,7 @@ func wantMaxRunningThroughFaults(t *testing.T, server *testpostgres.Server, node
 		nodes[i].reopen(func(cfg *jobstore.Config) { cfg.Run, cfg.MaxJobs = w.run, int64(jobs) })
 	}
 	nodes[0].submitBounded(jobs)
-	dice := rand.New(rand.NewPCG(seed, seed)) //nolint:gosec // The faults are meant to repeat.
+	dice := rand.New(rand.NewPCG(seed, seed))
 	for i := range faults {
 		nodes[0].until("the limit lets further jobs begin", func() bool {
 			begun, _ := w.counts()

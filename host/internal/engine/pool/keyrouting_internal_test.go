@@ -15,7 +15,7 @@ import (
 
 func keyedTicket(p *Pool, key int, r driver.Request) *Ticket {
 	t := NewTicket(p, "", r, nil)
-	t.keyed = &keyedCall{ticket: t, keys: []callkeys.Key{{ID: callkeys.ID(key), Resource: "model", Keep: 2}}, chooses: true} //nolint:gosec // it's small
+	t.keyed = &keyedCall{ticket: t, keys: []callkeys.Key{{ID: callkeys.ID(key), Resource: "model", Keep: 2}}, chooses: true}
 	t.keyed.place.Value = t.keyed
 	return t
 }
