@@ -245,7 +245,7 @@ func TestCallThatAwaitsItsKeyHoldsUpNoOther(t *testing.T) {
 	m := &tenantModels{workers: 2, run: time.Millisecond}
 	inBubble(t, m.configure, func(r *rig) {
 		r.warmUp("a")
-		calls := []<-chan error{r.occupyHolder(150*time.Millisecond), r.occupyHolder(0)}
+		calls := []<-chan error{r.occupyHolder(150 * time.Millisecond), r.occupyHolder(0)}
 		calls = append(calls, r.start(r.Context(), driver.Request{Tool: "short"}))
 		synctest.Wait()
 		r.wantTook(driver.Request{Tool: "echo"}, 100*time.Millisecond, 100*time.Millisecond)

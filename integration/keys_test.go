@@ -21,7 +21,8 @@ func TestCallFindsTheWorkerWithItsKeyAndOnlyOperatorsSeeIt(t *testing.T) {
 	}
 
 	d.want(t, reader, "GET /v1/workers", "", "200…!acme")
-	for token, isShown := range map[string]bool{reader: false, operator: true} {
+	ofOtherPool := d.token(t, "narrow", "--role", "operate", "--pool", "other")
+	for token, isShown := range map[string]bool{reader: false, ofOtherPool: false, operator: true} {
 		d.env = append(d.env, "SNAKEPIT_TOKEN="+token)
 		if shown := d.must(t, "workers", "--host", d.URL); strings.Contains(shown, "model(acme, 1)") != isShown {
 			t.Errorf("the key is to be shown: %t\n%s", isShown, shown)

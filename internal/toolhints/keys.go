@@ -1,6 +1,7 @@
 package toolhints
 
 import (
+	"bytes"
 	"encoding/json"
 	"strings"
 
@@ -16,6 +17,8 @@ type KeyedResource struct {
 
 	// Defaults has the default of each argument, or nil where the schema names none.
 	Defaults []json.RawMessage `json:"-"`
+	// IsSecret says that one of the arguments is a password, such as pydantic's SecretStr.
+	IsSecret bool `json:"-"`
 }
 
 // KeyedResources returns the keyed resources that a tool takes. A tool with malformed hints takes none.
@@ -36,6 +39,7 @@ func KeyedResources(t driver.Tool) []KeyedResource {
 		r := &schema.Hints.Keys[i]
 		for _, name := range r.Arguments {
 			r.Defaults = append(r.Defaults, defaultOf(schema.Properties[name]))
+			r.IsSecret = r.IsSecret || bytes.Contains(schema.Properties[name], []byte(`"password"`))
 		}
 	}
 	return schema.Hints.Keys

@@ -45,8 +45,8 @@ type Exception struct {
 	Message   string
 	Traceback string
 	Notes     []string
-	// Details are what its message says: "kind" is "shape", "device" or "out_of_memory"; "shapes" is
-	// JSON, "devices" has commas, "bytes" is what couldn't be allocated.
+	// Details are what its message says: "kind" is "shape", "device", "out_of_memory" or "broken_device";
+	// "shapes" is JSON, "devices" has commas, "bytes" is what couldn't be allocated.
 	Details map[string]string
 	Causes  []*Exception // what it was raised from or during, nearest first; at most 8, without tracebacks
 	Members []*Exception // those of a group, in the same form

@@ -80,7 +80,7 @@ func histogramOf(h stats.Histogram) *snakepitv1.Histogram {
 func (a *api) ListWorkers(ctx context.Context, req *snakepitv1.ListWorkersRequest) (*snakepitv1.ListWorkersResponse, error) {
 	resp := &snakepitv1.ListWorkersResponse{}
 	for _, w := range a.engine.Workers(req.GetPool()) {
-		if !access.Of(ctx).Has(access.Operate) {
+		if p := access.Of(ctx); !p.Has(access.Operate) || !p.HasPool(w.Pool) { // Keys are callers' arguments.
 			w.Keys = nil
 		}
 		resp.Workers = append(resp.Workers, workerOf(w))

@@ -43,6 +43,7 @@ type Reader struct {
 type resource struct {
 	name      string
 	keep      int
+	isSecret  bool
 	arguments []int // in Reader.arguments
 }
 
@@ -54,7 +55,7 @@ func NewReader(tool driver.Tool) *Reader {
 	}
 	r := &Reader{}
 	for _, hint := range hints[:min(len(hints), maxResources)] {
-		res := resource{name: hint.Name, keep: min(max(hint.Keep, 1), maxKeep)}
+		res := resource{name: hint.Name, keep: min(max(hint.Keep, 1), maxKeep), isSecret: hint.IsSecret}
 		for i, name := range hint.Arguments {
 			res.arguments = append(res.arguments, r.addArgument(name, hint.Defaults[i]))
 		}
@@ -119,6 +120,9 @@ func (res resource) key(found [][]byte) Key {
 	}
 	if len(shown) > maxLabel {
 		shown = append(shown[:maxLabel], "…"...)
+	}
+	if res.isSecret {
+		shown = []byte("***")
 	}
 	return Key{ID: ID(h.Sum64()), Resource: res.name, Keep: res.keep, Values: string(shown)}
 }

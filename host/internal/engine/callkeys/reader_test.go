@@ -39,6 +39,17 @@ func everyKind() arguments {
 	}
 }
 
+func TestLabelHidesAPassword(t *testing.T) {
+	t.Parallel()
+	r := callkeys.NewReader(driver.Tool{InputSchema: `{
+		"properties": {"key": {"type": "string", "format": "password"}},
+		"x-snakepit": {"keys": [{"resource": "client", "arguments": ["key"], "keep": 8}]}}`})
+	one, other := r.Keys(encode(t, arguments{"key": "a"}), nil)[0], r.Keys(encode(t, arguments{"key": "b"}), nil)[0]
+	if one.Label() != "client(***)" || one.ID == other.ID {
+		t.Errorf("the keys are %+v and %+v", one, other)
+	}
+}
+
 func TestKeysAreLabelledByTheirArguments(t *testing.T) {
 	t.Parallel()
 	for want, args := range map[string]arguments{

@@ -101,7 +101,7 @@ func (p *Pool) bestHolder(c *keyedCall) (best *Member, isFree bool) {
 		if !m.takesKeyedCalls() {
 			continue
 		}
-		begins := m.available() && !p.mustPark(m, c.ticket)
+		begins := m.available() && !p.mustPark(m, c.ticket) && (!c.ticket.isJob || m.hasFreeSlot())
 		if best == nil || begins && !isFree || begins == isFree && m.busy < best.busy {
 			best, isFree = m, begins
 		}
@@ -192,7 +192,8 @@ func (p *Pool) awaitHolder(c *keyedCall, since time.Time) bool {
 	now := time.Now()
 	load := p.keys.loadTime(c.key.Resource)
 	// A load elsewhere also evicts a key, so a holder that has just begun a load of its own is still worth the wait.
-	patience := min(load+load/2, t.Timeout()/2-now.Sub(since))
+	// QueueTimeout bounds it for a job too, since a first run of the tool counts as a load.
+	patience := min(load+load/2, p.Config().QueueTimeout/2-now.Sub(since))
 	holder, wait := p.soonestHolder(c, now)
 	if holder == nil || wait >= patience || p.spreads(c) {
 		return false
