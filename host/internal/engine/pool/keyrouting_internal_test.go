@@ -133,6 +133,8 @@ func (m *keyModel) sleep(*rapid.T) {
 }
 
 func (m *keyModel) check(rt *rapid.T) {
+	m.p.mu.Lock() // A call's patience ends in another goroutine.
+	defer m.p.mu.Unlock()
 	m.waiters = slices.DeleteFunc(m.waiters, func(w *waiter) bool {
 		if len(w.granted) == 0 {
 			return false
