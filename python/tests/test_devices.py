@@ -5,6 +5,7 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
+import ml_dtypes
 import numpy as np
 import pytest
 from numpy.typing import NDArray
@@ -138,7 +139,7 @@ def test_other_error_of_a_conversion_still_gives_a_marker() -> None:
     ("narrow", "wide"), [("bfloat16", "float32"), ("float8_e5m2", "float32"), ("int4", "int8")]
 )
 def test_narrow_dtypes_of_jax_arrive_in_one_of_numpy(narrow: str, wide: str, size: int) -> None:
-    array = np.full(size, 3, getattr(pytest.importorskip("ml_dtypes"), narrow))
+    array = np.full(size, 3, getattr(ml_dtypes, narrow))
 
     class OfJax:
         def __array__(self, dtype: Any = None, copy: Any = None) -> Any:
