@@ -96,7 +96,7 @@ func TestWorkerWithABrokenDeviceIsReplacedAndItsSessionsKeepTheirValues(t *testi
 	}
 }
 
-func TestWorkersShareAGPUThroughAReloadAndTheMetricsShowIt(t *testing.T) {
+func TestWorkersShareAGPUThroughAReloadAndTheStatusShowsIt(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	host := serveOnFakeGPU(t, p, "pool_size=2", "gpus_per_worker=0.5")
@@ -104,6 +104,9 @@ func TestWorkersShareAGPUThroughAReloadAndTheMetricsShowIt(t *testing.T) {
 	p.must(t, "reload")
 	p.must(t, "call", "pid")
 	host.awaitPage(t, "/metrics", http.StatusOK, `"} 5.36870912e+08`)
+	if shown := p.must(t, "workers"); strings.Count(shown, "cuda:GPU-aaaa") != 2 || !strings.Contains(shown, "cuda:GPU-aaaa 512.0 MiB") {
+		t.Errorf("the workers are\n%s", shown)
+	}
 	_, page := host.get(t, "/metrics")
 	for name, want := range map[string]int{"info": 2, "memory_bytes": 1} {
 		if got := strings.Count(page, "snakepit_gpu_worker_"+name+`{device="cuda:GPU-aaaa",pool="default",worker=`); got != want {

@@ -107,6 +107,7 @@ func (h *Host) newAPI() *rpc.Server {
 		MaxClients: h.applied.maxClients(), Credentials: link.Credentials(), Identify: h.tokens.roster.identify,
 		Events: h.telemetry.History(), Health: h.Health, Audit: h.audit.record, Access: h.tokens.server(h.PageURL),
 		Deploys: deploy.Server{Reconciler: h.deploys, Who: clientName}, Erase: h.EraseSessions, CallLog: activity.CallLog{Survey: h.survey()},
+		Workers: h.workersWithDeviceMemory,
 	}
 	if h.cfg.Successor != nil {
 		cfg.Upgrade = h.Upgrade

@@ -32,6 +32,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/discover"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/envbuilder"
+	"github.com/snakepit-go/snakepit/internal/hardware"
 	"github.com/snakepit-go/snakepit/internal/joining"
 	"github.com/snakepit-go/snakepit/internal/ledger"
 	"github.com/snakepit-go/snakepit/internal/poolstatus"
@@ -63,6 +64,7 @@ type Host struct {
 	// openParts sets these.
 	telemetry  *telemetry.Hub
 	callLog    *calllog.Log
+	gpuMemory  hardware.MemoryReader
 	http       httpUpgrade
 	web        *web.Server // nil: no HTTP listener
 	ledger     *ledger.Ledger

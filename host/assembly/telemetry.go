@@ -11,7 +11,6 @@ import (
 	"github.com/snakepit-go/snakepit/host/assembly/internal/telemetry"
 	"github.com/snakepit-go/snakepit/host/events"
 	"github.com/snakepit-go/snakepit/internal/driver"
-	"github.com/snakepit-go/snakepit/internal/hardware"
 	"github.com/snakepit-go/snakepit/internal/otelenv"
 	"github.com/snakepit-go/snakepit/internal/proc"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
@@ -39,21 +38,20 @@ func (h *Host) Metrics() prometheus.Collector { return h.telemetry }
 // openTelemetry makes the hub.
 func (h *Host) openTelemetry(ctx context.Context) {
 	k := h.set.host
-	var gpus hardware.MemoryReader
 	h.telemetry = telemetry.NewHub(telemetry.Config{
-		Version: h.record.Version, Pools: namesOf(h.set.pools), Snapshot: func() telemetry.Snapshot { return h.snapshot(context.WithoutCancel(ctx), &gpus) },
+		Version: h.record.Version, Pools: namesOf(h.set.pools), Snapshot: func() telemetry.Snapshot { return h.snapshot(context.WithoutCancel(ctx)) },
 		OTLP:    telemetry.OTLP{Endpoint: k.OTLPEndpoint, GRPC: k.OTLPProtocol == "grpc", Interval: k.OTLPInterval, TraceRatio: k.TraceRatio},
 		Export:  new(otelenv.Resolve(h.set.loaded, os.Getenv)),
 		Allowed: k.AdapterTelemetry, MaxSeries: k.AdapterSeries, Logger: h.logger.Named("telemetry"), Policy: h.logPolicy,
 	})
 }
 
-func (h *Host) snapshot(ctx context.Context, gpus *hardware.MemoryReader) telemetry.Snapshot {
+func (h *Host) snapshot(ctx context.Context) telemetry.Snapshot {
 	s := telemetry.Snapshot{
-		Status: h.engine.Status(), Workers: h.engine.Workers(""), Tools: h.engine.ToolCalls(),
+		Status: h.engine.Status(), Workers: h.workersWithDeviceMemory(ctx, ""), Tools: h.engine.ToolCalls(),
 		CPUSeconds: map[driver.WorkerID]float64{}, Healthy: map[string]bool{},
 		MaxSessions: h.set.host.MaxSessions, Shims: h.launcher.Shims(), BackupFailed: h.backups.Load().hasFailed(),
-		Memory: h.engine.MemoryStats(), MemoryStore: h.memory.usage(), GPUMemory: gpus.Read(ctx),
+		Memory: h.engine.MemoryStats(), MemoryStore: h.memory.usage(),
 	}
 	count, store := h.engine.SessionFullness(ctx)
 	s.SessionsUsed, s.StoreUsed = count.Ratio, store.Ratio

@@ -27,6 +27,8 @@ type Worker struct {
 	StartedAt                time.Time
 	NotForked, BufferScope   string // as in driver.Description
 	Sandbox                  string // as in driver.Description
+	// DeviceMemory is its memory on each GPU in bytes, with that of its descendants. The pool doesn't know it.
+	DeviceMemory map[string]uint64
 	// Keys names the keyed resources that the worker is expected to have, such as "model(acme)". They are callers' text, and
 	// only for operators.
 	Keys []string

@@ -110,28 +110,29 @@ type Event struct {
 
 // WorkerStatus is how a worker is, as `workers` shows it.
 type WorkerStatus struct {
-	ID           string    `json:"id" doc:"the worker's id; ids are never reused"`
-	Pool         string    `json:"pool" doc:"its pool"`
-	Node         string    `json:"node" doc:"name of its host"`
-	PID          int       `json:"pid,omitempty" doc:"process id; absent while the worker starts"`
-	State        string    `json:"state" doc:"starting, spare, ready, draining, stopping or dead"`
-	Slots        int       `json:"slots" doc:"calls that it can run at once"`
-	Busy         int       `json:"busy" doc:"slots in use"`
-	Calls        uint64    `json:"calls" doc:"calls started on this worker; a retried call counts at each worker"`
-	Errors       uint64    `json:"errors" doc:"calls that ended with an error"`
-	LastError    string    `json:"last_error,omitempty" doc:"reason of the latest error"`
-	RunTime      float64   `json:"run_time" doc:"total seconds for which its finished calls used a slot"`
-	SessionCount int       `json:"session_count" doc:"sessions that have their home here"`
-	RSSBytes     uint64    `json:"rss_bytes" doc:"resident memory; 0: unknown"`
-	Devices      []string  `json:"devices" doc:"GPUs assigned to this worker, whole or in part"`
-	Runtime      string    `json:"runtime,omitempty" doc:"its language and version"`
-	SDK          string    `json:"sdk,omitempty" doc:"version of its SDK"`
-	Executable   string    `json:"executable,omitempty" doc:"the interpreter or program that it was started with"`
-	NotForked    string    `json:"not_forked,omitempty" doc:"why it was executed although its pool has start: fork, and what to do"`
-	Sandbox      string    `json:"sandbox,omitempty" doc:"the level of its sandbox as the host has found it, landlock or namespaces; absent if it has none"`
-	Keys         []string  `json:"keys,omitempty" doc:"the keyed resources that the host expects it to have, such as model(acme): up to 32 of each resource, the latest used first; only for the role operate"`
-	StartedAt    time.Time `json:"started_at" doc:"when it started"`
-	Age          float64   `json:"age" doc:"seconds since then"`
+	ID           string            `json:"id" doc:"the worker's id; ids are never reused"`
+	Pool         string            `json:"pool" doc:"its pool"`
+	Node         string            `json:"node" doc:"name of its host"`
+	PID          int               `json:"pid,omitempty" doc:"process id; absent while the worker starts"`
+	State        string            `json:"state" doc:"starting, spare, ready, draining, stopping or dead"`
+	Slots        int               `json:"slots" doc:"calls that it can run at once"`
+	Busy         int               `json:"busy" doc:"slots in use"`
+	Calls        uint64            `json:"calls" doc:"calls started on this worker; a retried call counts at each worker"`
+	Errors       uint64            `json:"errors" doc:"calls that ended with an error"`
+	LastError    string            `json:"last_error,omitempty" doc:"reason of the latest error"`
+	RunTime      float64           `json:"run_time" doc:"total seconds for which its finished calls used a slot"`
+	SessionCount int               `json:"session_count" doc:"sessions that have their home here"`
+	RSSBytes     uint64            `json:"rss_bytes" doc:"resident memory; 0: unknown"`
+	Devices      []string          `json:"devices" doc:"GPUs assigned to this worker, whole or in part"`
+	Runtime      string            `json:"runtime,omitempty" doc:"its language and version"`
+	SDK          string            `json:"sdk,omitempty" doc:"version of its SDK"`
+	Executable   string            `json:"executable,omitempty" doc:"the interpreter or program that it was started with"`
+	NotForked    string            `json:"not_forked,omitempty" doc:"why it was executed although its pool has start: fork, and what to do"`
+	Sandbox      string            `json:"sandbox,omitempty" doc:"the level of its sandbox as the host has found it, landlock or namespaces; absent if it has none"`
+	DeviceBytes  map[string]uint64 `json:"device_bytes,omitempty" doc:"its memory on each of NVIDIA's GPUs, with that of its child processes"`
+	Keys         []string          `json:"keys,omitempty" doc:"the keyed resources that the host expects it to have, such as model(acme): up to 32 of each resource, the latest used first; only for the role operate"`
+	StartedAt    time.Time         `json:"started_at" doc:"when it started"`
+	Age          float64           `json:"age" doc:"seconds since then"`
 }
 
 // SessionStatus is how a session is, as `sessions` shows it.
@@ -198,7 +199,7 @@ func workerOf(w poolstatus.Worker) WorkerStatus {
 		ID: string(w.ID), Pool: w.Pool, Node: w.Node, PID: w.Process.PID, State: string(w.State), Slots: w.Slots, Busy: w.Busy,
 		Calls: w.Calls, Errors: w.Errors, LastError: string(w.LastError), RunTime: Seconds(w.RunTime), SessionCount: w.Sessions,
 		RSSBytes: w.RSS, Devices: output.Filled(w.Devices), Runtime: w.Runtime, SDK: w.SDK, Executable: w.Executable, StartedAt: w.StartedAt,
-		NotForked: w.NotForked, Sandbox: w.Sandbox, Keys: w.Keys,
+		NotForked: w.NotForked, Sandbox: w.Sandbox, Keys: w.Keys, DeviceBytes: w.DeviceMemory,
 	}
 }
 

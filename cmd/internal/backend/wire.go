@@ -67,7 +67,7 @@ func workerFromWire(w *snakepitv1.WorkerStatus) poolstatus.Worker {
 		State: poolstatus.WorkerState(w.GetState()), Slots: int(w.GetSlots()), Busy: int(w.GetBusy()), Calls: w.GetCalls(),
 		Errors: w.GetErrors(), LastError: errdefs.Reason(w.GetLastError()), RunTime: micros(w.GetRunTimeUs()),
 		Sessions: int(w.GetSessionCount()), RSS: w.GetRssBytes(), Devices: w.GetDevices(), Runtime: w.GetRuntime(), SDK: w.GetSdk(), Executable: w.GetExecutable(), StartedAt: date(w.GetStartedAt()),
-		NotForked: w.GetNotForked(), Sandbox: w.GetSandbox(), Keys: w.GetKeys(),
+		NotForked: w.GetNotForked(), Sandbox: w.GetSandbox(), Keys: w.GetKeys(), DeviceMemory: w.GetDeviceBytes(),
 	}
 }
 

@@ -27,6 +27,7 @@ func (p *program) workersCommand() *cobra.Command {
   STATE     starting, spare, ready, draining (takes no new calls), stopping or dead
   CALLS     calls started on the worker; a call that was tried on two workers counts at both
   ERRORS    calls that ended with an error; LAST is the latest reason
+  GPU       the worker's GPUs, and its memory on each; only if some worker has one
 
 Below the table are the keys of each worker's keyed resources, the latest used first. The host
 infers them from the calls that it has sent, and shows them only to the role operate.`,
@@ -94,6 +95,12 @@ func printWorkers(w io.Writer, list []backend.WorkerStatus, now time.Time) error
 			rows[i+1] = append(rows[i+1], x.Sandbox)
 		}
 	}
+	if slices.ContainsFunc(list, func(x backend.WorkerStatus) bool { return gpuText(x) != "" }) {
+		rows[0] = append(rows[0], "GPU")
+		for i, x := range list {
+			rows[i+1] = append(rows[i+1], gpuText(x))
+		}
+	}
 	if err := output.Table(w, rows); err != nil {
 		return err
 	}
@@ -101,6 +108,22 @@ func printWorkers(w io.Writer, list []backend.WorkerStatus, now time.Time) error
 		return err
 	}
 	return printFallbacks(w, list)
+}
+
+// gpuText names the GPUs that a worker is assigned or uses, each with the worker's memory there.
+func gpuText(w backend.WorkerStatus) string {
+	const shown = len("cuda:GPU-5f2e09d1") // The rest of a UUID tells a person nothing.
+	devices := slices.Concat(w.Devices, slices.Collect(maps.Keys(w.DeviceBytes)))
+	slices.Sort(devices)
+	var texts []string
+	for _, device := range slices.Compact(devices) {
+		text := device[:min(len(device), shown)]
+		if size, isKnown := w.DeviceBytes[device]; isKnown {
+			text += " " + output.Bytes(size)
+		}
+		texts = append(texts, text)
+	}
+	return strings.Join(texts, ", ")
 }
 
 // printKeys prints a line for each worker that has keyed resources.

@@ -610,8 +610,8 @@ type Exception struct {
 	Traceback string `protobuf:"bytes,4,opt,name=traceback,proto3" json:"traceback,omitempty"`
 	// What add_note attached.
 	Notes []string `protobuf:"bytes,5,rep,name=notes,proto3" json:"notes,omitempty"`
-	// What its message says: "kind" is "shape", "device" or "out_of_memory"; "shapes" is JSON,
-	// "devices" has commas, "bytes" is what couldn't be allocated.
+	// What its message says: "kind" is "shape", "device", "out_of_memory" or "broken_device";
+	// "shapes" is JSON, "devices" has commas, "bytes" is what couldn't be allocated.
 	Details map[string]string `protobuf:"bytes,6,rep,name=details,proto3" json:"details,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// What it was raised from or during, nearest first: at most 8, with type, short message and details.
 	Causes []*Exception `protobuf:"bytes,7,rep,name=causes,proto3" json:"causes,omitempty"`

@@ -2503,7 +2503,9 @@ type WorkerStatus struct {
 	Sandbox string `protobuf:"bytes,21,opt,name=sandbox,proto3" json:"sandbox,omitempty"`
 	// The keyed resources that its host expects it to have, the latest used first: "model(acme)". They are cut, and only
 	// the role operate gets them.
-	Keys          []string `protobuf:"bytes,22,rep,name=keys,proto3" json:"keys,omitempty"`
+	Keys []string `protobuf:"bytes,22,rep,name=keys,proto3" json:"keys,omitempty"`
+	// Its memory on each of NVIDIA's GPUs, with that of its descendants, by the names in devices.
+	DeviceBytes   map[string]uint64 `protobuf:"bytes,23,rep,name=device_bytes,json=deviceBytes,proto3" json:"device_bytes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2688,6 +2690,13 @@ func (x *WorkerStatus) GetSandbox() string {
 func (x *WorkerStatus) GetKeys() []string {
 	if x != nil {
 		return x.Keys
+	}
+	return nil
+}
+
+func (x *WorkerStatus) GetDeviceBytes() map[string]uint64 {
+	if x != nil {
+		return x.DeviceBytes
 	}
 	return nil
 }
@@ -5152,7 +5161,7 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"\x12ListWorkersRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\"J\n" +
 	"\x13ListWorkersResponse\x123\n" +
-	"\aworkers\x18\x01 \x03(\v2\x19.snakepit.v1.WorkerStatusR\aworkers\"\xd8\x04\n" +
+	"\aworkers\x18\x01 \x03(\v2\x19.snakepit.v1.WorkerStatusR\aworkers\"\xe7\x05\n" +
 	"\fWorkerStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04pool\x18\x02 \x01(\tR\x04pool\x12\x12\n" +
@@ -5181,7 +5190,11 @@ const file_snakepit_v1_host_proto_rawDesc = "" +
 	"not_forked\x18\x13 \x01(\tR\tnotForked\x12!\n" +
 	"\fbuffer_scope\x18\x14 \x01(\tR\vbufferScope\x12\x18\n" +
 	"\asandbox\x18\x15 \x01(\tR\asandbox\x12\x12\n" +
-	"\x04keys\x18\x16 \x03(\tR\x04keys\"m\n" +
+	"\x04keys\x18\x16 \x03(\tR\x04keys\x12M\n" +
+	"\fdevice_bytes\x18\x17 \x03(\v2*.snakepit.v1.WorkerStatus.DeviceBytesEntryR\vdeviceBytes\x1a>\n" +
+	"\x10DeviceBytesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"m\n" +
 	"\x13ListSessionsRequest\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x16\n" +
 	"\x06search\x18\x02 \x01(\tR\x06search\x12\x14\n" +
@@ -5375,7 +5388,7 @@ func file_snakepit_v1_host_proto_rawDescGZIP() []byte {
 	return file_snakepit_v1_host_proto_rawDescData
 }
 
-var file_snakepit_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 73)
+var file_snakepit_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
 var file_snakepit_v1_host_proto_goTypes = []any{
 	(*Invocation)(nil),                 // 0: snakepit.v1.Invocation
 	(*HostCallRequest)(nil),            // 1: snakepit.v1.HostCallRequest
@@ -5448,32 +5461,33 @@ var file_snakepit_v1_host_proto_goTypes = []any{
 	nil,                                // 68: snakepit.v1.PoolStatus.ErrorsEntry
 	nil,                                // 69: snakepit.v1.PoolStatus.RecycledEntry
 	nil,                                // 70: snakepit.v1.PoolStatus.OverridesEntry
-	nil,                                // 71: snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	nil,                                // 72: snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	(*Progress)(nil),                   // 73: snakepit.v1.Progress
-	(*Tool)(nil),                       // 74: snakepit.v1.Tool
-	(*Error)(nil),                      // 75: snakepit.v1.Error
-	(*timestamppb.Timestamp)(nil),      // 76: google.protobuf.Timestamp
-	(*DeployState)(nil),                // 77: snakepit.v1.DeployState
+	nil,                                // 71: snakepit.v1.WorkerStatus.DeviceBytesEntry
+	nil,                                // 72: snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	nil,                                // 73: snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	(*Progress)(nil),                   // 74: snakepit.v1.Progress
+	(*Tool)(nil),                       // 75: snakepit.v1.Tool
+	(*Error)(nil),                      // 76: snakepit.v1.Error
+	(*timestamppb.Timestamp)(nil),      // 77: google.protobuf.Timestamp
+	(*DeployState)(nil),                // 78: snakepit.v1.DeployState
 }
 var file_snakepit_v1_host_proto_depIdxs = []int32{
 	65, // 0: snakepit.v1.Invocation.metadata:type_name -> snakepit.v1.Invocation.MetadataEntry
 	0,  // 1: snakepit.v1.HostCallRequest.invocation:type_name -> snakepit.v1.Invocation
 	4,  // 2: snakepit.v1.HostStreamRequest.open:type_name -> snakepit.v1.HostStreamOpen
 	0,  // 3: snakepit.v1.HostStreamOpen.invocation:type_name -> snakepit.v1.Invocation
-	73, // 4: snakepit.v1.HostStreamResponse.progress:type_name -> snakepit.v1.Progress
+	74, // 4: snakepit.v1.HostStreamResponse.progress:type_name -> snakepit.v1.Progress
 	7,  // 5: snakepit.v1.ServeRequest.offer:type_name -> snakepit.v1.HostTool
 	8,  // 6: snakepit.v1.ServeRequest.result:type_name -> snakepit.v1.ServeResult
-	74, // 7: snakepit.v1.HostTool.tool:type_name -> snakepit.v1.Tool
-	75, // 8: snakepit.v1.ServeResult.error:type_name -> snakepit.v1.Error
+	75, // 7: snakepit.v1.HostTool.tool:type_name -> snakepit.v1.Tool
+	76, // 8: snakepit.v1.ServeResult.error:type_name -> snakepit.v1.Error
 	11, // 9: snakepit.v1.ServeResponse.call:type_name -> snakepit.v1.ServeCall
 	10, // 10: snakepit.v1.ServeResponse.refused:type_name -> snakepit.v1.OfferRefused
-	75, // 11: snakepit.v1.OfferRefused.error:type_name -> snakepit.v1.Error
+	76, // 11: snakepit.v1.OfferRefused.error:type_name -> snakepit.v1.Error
 	66, // 12: snakepit.v1.ServeCall.metadata:type_name -> snakepit.v1.ServeCall.MetadataEntry
-	76, // 13: snakepit.v1.StatusResponse.started_at:type_name -> google.protobuf.Timestamp
+	77, // 13: snakepit.v1.StatusResponse.started_at:type_name -> google.protobuf.Timestamp
 	16, // 14: snakepit.v1.StatusResponse.pools:type_name -> snakepit.v1.PoolStatus
 	67, // 15: snakepit.v1.StatusResponse.refused:type_name -> snakepit.v1.StatusResponse.RefusedEntry
-	77, // 16: snakepit.v1.StatusResponse.deployed:type_name -> snakepit.v1.DeployState
+	78, // 16: snakepit.v1.StatusResponse.deployed:type_name -> snakepit.v1.DeployState
 	68, // 17: snakepit.v1.PoolStatus.errors:type_name -> snakepit.v1.PoolStatus.ErrorsEntry
 	17, // 18: snakepit.v1.PoolStatus.queue_time:type_name -> snakepit.v1.Histogram
 	17, // 19: snakepit.v1.PoolStatus.run_time:type_name -> snakepit.v1.Histogram
@@ -5482,80 +5496,81 @@ var file_snakepit_v1_host_proto_depIdxs = []int32{
 	20, // 22: snakepit.v1.PoolStatus.events:type_name -> snakepit.v1.Event
 	70, // 23: snakepit.v1.PoolStatus.overrides:type_name -> snakepit.v1.PoolStatus.OverridesEntry
 	18, // 24: snakepit.v1.Histogram.buckets:type_name -> snakepit.v1.HistogramBucket
-	76, // 25: snakepit.v1.Breaker.retry_at:type_name -> google.protobuf.Timestamp
-	76, // 26: snakepit.v1.Event.at:type_name -> google.protobuf.Timestamp
+	77, // 25: snakepit.v1.Breaker.retry_at:type_name -> google.protobuf.Timestamp
+	77, // 26: snakepit.v1.Event.at:type_name -> google.protobuf.Timestamp
 	0,  // 27: snakepit.v1.ListToolsRequest.for_call:type_name -> snakepit.v1.Invocation
 	23, // 28: snakepit.v1.ListToolsResponse.tools:type_name -> snakepit.v1.OfferedTool
-	74, // 29: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
+	75, // 29: snakepit.v1.OfferedTool.tool:type_name -> snakepit.v1.Tool
 	26, // 30: snakepit.v1.ListWorkersResponse.workers:type_name -> snakepit.v1.WorkerStatus
-	76, // 31: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
-	29, // 32: snakepit.v1.ListSessionsResponse.sessions:type_name -> snakepit.v1.SessionStatus
-	76, // 33: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
-	76, // 34: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
-	30, // 35: snakepit.v1.SessionStatus.memory:type_name -> snakepit.v1.SessionMemoryStatus
-	76, // 36: snakepit.v1.SessionStatus.used_at:type_name -> google.protobuf.Timestamp
-	76, // 37: snakepit.v1.SessionMemoryStatus.checkpoint_at:type_name -> google.protobuf.Timestamp
-	29, // 38: snakepit.v1.GetSessionResponse.status:type_name -> snakepit.v1.SessionStatus
-	33, // 39: snakepit.v1.GetSessionResponse.use:type_name -> snakepit.v1.SessionUse
-	34, // 40: snakepit.v1.GetSessionResponse.state:type_name -> snakepit.v1.SessionValue
-	76, // 41: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
-	76, // 42: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
-	57, // 43: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
-	75, // 44: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
-	71, // 45: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
-	72, // 46: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
-	64, // 47: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
-	1,  // 48: snakepit.v1.Host.Call:input_type -> snakepit.v1.HostCallRequest
-	3,  // 49: snakepit.v1.Host.Stream:input_type -> snakepit.v1.HostStreamRequest
-	6,  // 50: snakepit.v1.Host.Serve:input_type -> snakepit.v1.ServeRequest
-	12, // 51: snakepit.v1.Host.Ping:input_type -> snakepit.v1.HostPingRequest
-	14, // 52: snakepit.v1.Host.Status:input_type -> snakepit.v1.StatusRequest
-	21, // 53: snakepit.v1.Host.ListTools:input_type -> snakepit.v1.ListToolsRequest
-	24, // 54: snakepit.v1.Host.ListWorkers:input_type -> snakepit.v1.ListWorkersRequest
-	27, // 55: snakepit.v1.Host.ListSessions:input_type -> snakepit.v1.ListSessionsRequest
-	31, // 56: snakepit.v1.Host.GetSession:input_type -> snakepit.v1.GetSessionRequest
-	35, // 57: snakepit.v1.Host.CloseSession:input_type -> snakepit.v1.CloseSessionRequest
-	37, // 58: snakepit.v1.Host.EraseSessions:input_type -> snakepit.v1.EraseSessionsRequest
-	39, // 59: snakepit.v1.Host.CloseIdleSession:input_type -> snakepit.v1.CloseIdleSessionRequest
-	41, // 60: snakepit.v1.Host.AcceptSessionLoss:input_type -> snakepit.v1.AcceptSessionLossRequest
-	43, // 61: snakepit.v1.Host.CopySession:input_type -> snakepit.v1.CopySessionRequest
-	45, // 62: snakepit.v1.Host.MoveSessionToPool:input_type -> snakepit.v1.MoveSessionToPoolRequest
-	47, // 63: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
-	55, // 64: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
-	58, // 65: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
-	60, // 66: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
-	62, // 67: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
-	49, // 68: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
-	51, // 69: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
-	53, // 70: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
-	2,  // 71: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
-	5,  // 72: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
-	9,  // 73: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
-	13, // 74: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
-	15, // 75: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
-	22, // 76: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
-	25, // 77: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
-	28, // 78: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
-	32, // 79: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
-	36, // 80: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
-	38, // 81: snakepit.v1.Host.EraseSessions:output_type -> snakepit.v1.EraseSessionsResponse
-	40, // 82: snakepit.v1.Host.CloseIdleSession:output_type -> snakepit.v1.CloseIdleSessionResponse
-	42, // 83: snakepit.v1.Host.AcceptSessionLoss:output_type -> snakepit.v1.AcceptSessionLossResponse
-	44, // 84: snakepit.v1.Host.CopySession:output_type -> snakepit.v1.CopySessionResponse
-	46, // 85: snakepit.v1.Host.MoveSessionToPool:output_type -> snakepit.v1.MoveSessionToPoolResponse
-	48, // 86: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
-	56, // 87: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
-	59, // 88: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
-	61, // 89: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
-	63, // 90: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
-	50, // 91: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
-	52, // 92: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
-	54, // 93: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
-	71, // [71:94] is the sub-list for method output_type
-	48, // [48:71] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	77, // 31: snakepit.v1.WorkerStatus.started_at:type_name -> google.protobuf.Timestamp
+	71, // 32: snakepit.v1.WorkerStatus.device_bytes:type_name -> snakepit.v1.WorkerStatus.DeviceBytesEntry
+	29, // 33: snakepit.v1.ListSessionsResponse.sessions:type_name -> snakepit.v1.SessionStatus
+	77, // 34: snakepit.v1.SessionStatus.expires_at:type_name -> google.protobuf.Timestamp
+	77, // 35: snakepit.v1.SessionStatus.opened_at:type_name -> google.protobuf.Timestamp
+	30, // 36: snakepit.v1.SessionStatus.memory:type_name -> snakepit.v1.SessionMemoryStatus
+	77, // 37: snakepit.v1.SessionStatus.used_at:type_name -> google.protobuf.Timestamp
+	77, // 38: snakepit.v1.SessionMemoryStatus.checkpoint_at:type_name -> google.protobuf.Timestamp
+	29, // 39: snakepit.v1.GetSessionResponse.status:type_name -> snakepit.v1.SessionStatus
+	33, // 40: snakepit.v1.GetSessionResponse.use:type_name -> snakepit.v1.SessionUse
+	34, // 41: snakepit.v1.GetSessionResponse.state:type_name -> snakepit.v1.SessionValue
+	77, // 42: snakepit.v1.SessionUse.used_at:type_name -> google.protobuf.Timestamp
+	77, // 43: snakepit.v1.SessionUse.expires_at:type_name -> google.protobuf.Timestamp
+	57, // 44: snakepit.v1.ReloadConfigResponse.changes:type_name -> snakepit.v1.ConfigChange
+	76, // 45: snakepit.v1.ReloadConfigResponse.failures:type_name -> snakepit.v1.Error
+	72, // 46: snakepit.v1.SetPoolOverridesRequest.knobs:type_name -> snakepit.v1.SetPoolOverridesRequest.KnobsEntry
+	73, // 47: snakepit.v1.SetPoolOverridesResponse.knobs:type_name -> snakepit.v1.SetPoolOverridesResponse.KnobsEntry
+	64, // 48: snakepit.v1.ListPoolOverridesResponse.overrides:type_name -> snakepit.v1.PoolOverride
+	1,  // 49: snakepit.v1.Host.Call:input_type -> snakepit.v1.HostCallRequest
+	3,  // 50: snakepit.v1.Host.Stream:input_type -> snakepit.v1.HostStreamRequest
+	6,  // 51: snakepit.v1.Host.Serve:input_type -> snakepit.v1.ServeRequest
+	12, // 52: snakepit.v1.Host.Ping:input_type -> snakepit.v1.HostPingRequest
+	14, // 53: snakepit.v1.Host.Status:input_type -> snakepit.v1.StatusRequest
+	21, // 54: snakepit.v1.Host.ListTools:input_type -> snakepit.v1.ListToolsRequest
+	24, // 55: snakepit.v1.Host.ListWorkers:input_type -> snakepit.v1.ListWorkersRequest
+	27, // 56: snakepit.v1.Host.ListSessions:input_type -> snakepit.v1.ListSessionsRequest
+	31, // 57: snakepit.v1.Host.GetSession:input_type -> snakepit.v1.GetSessionRequest
+	35, // 58: snakepit.v1.Host.CloseSession:input_type -> snakepit.v1.CloseSessionRequest
+	37, // 59: snakepit.v1.Host.EraseSessions:input_type -> snakepit.v1.EraseSessionsRequest
+	39, // 60: snakepit.v1.Host.CloseIdleSession:input_type -> snakepit.v1.CloseIdleSessionRequest
+	41, // 61: snakepit.v1.Host.AcceptSessionLoss:input_type -> snakepit.v1.AcceptSessionLossRequest
+	43, // 62: snakepit.v1.Host.CopySession:input_type -> snakepit.v1.CopySessionRequest
+	45, // 63: snakepit.v1.Host.MoveSessionToPool:input_type -> snakepit.v1.MoveSessionToPoolRequest
+	47, // 64: snakepit.v1.Host.Upgrade:input_type -> snakepit.v1.UpgradeRequest
+	55, // 65: snakepit.v1.Host.ReloadConfig:input_type -> snakepit.v1.ReloadConfigRequest
+	58, // 66: snakepit.v1.Host.SetPoolOverrides:input_type -> snakepit.v1.SetPoolOverridesRequest
+	60, // 67: snakepit.v1.Host.UnsetPoolOverrides:input_type -> snakepit.v1.UnsetPoolOverridesRequest
+	62, // 68: snakepit.v1.Host.ListPoolOverrides:input_type -> snakepit.v1.ListPoolOverridesRequest
+	49, // 69: snakepit.v1.Host.Reload:input_type -> snakepit.v1.ReloadRequest
+	51, // 70: snakepit.v1.Host.DrainWorker:input_type -> snakepit.v1.DrainWorkerRequest
+	53, // 71: snakepit.v1.Host.KillWorker:input_type -> snakepit.v1.KillWorkerRequest
+	2,  // 72: snakepit.v1.Host.Call:output_type -> snakepit.v1.HostCallResponse
+	5,  // 73: snakepit.v1.Host.Stream:output_type -> snakepit.v1.HostStreamResponse
+	9,  // 74: snakepit.v1.Host.Serve:output_type -> snakepit.v1.ServeResponse
+	13, // 75: snakepit.v1.Host.Ping:output_type -> snakepit.v1.HostPingResponse
+	15, // 76: snakepit.v1.Host.Status:output_type -> snakepit.v1.StatusResponse
+	22, // 77: snakepit.v1.Host.ListTools:output_type -> snakepit.v1.ListToolsResponse
+	25, // 78: snakepit.v1.Host.ListWorkers:output_type -> snakepit.v1.ListWorkersResponse
+	28, // 79: snakepit.v1.Host.ListSessions:output_type -> snakepit.v1.ListSessionsResponse
+	32, // 80: snakepit.v1.Host.GetSession:output_type -> snakepit.v1.GetSessionResponse
+	36, // 81: snakepit.v1.Host.CloseSession:output_type -> snakepit.v1.CloseSessionResponse
+	38, // 82: snakepit.v1.Host.EraseSessions:output_type -> snakepit.v1.EraseSessionsResponse
+	40, // 83: snakepit.v1.Host.CloseIdleSession:output_type -> snakepit.v1.CloseIdleSessionResponse
+	42, // 84: snakepit.v1.Host.AcceptSessionLoss:output_type -> snakepit.v1.AcceptSessionLossResponse
+	44, // 85: snakepit.v1.Host.CopySession:output_type -> snakepit.v1.CopySessionResponse
+	46, // 86: snakepit.v1.Host.MoveSessionToPool:output_type -> snakepit.v1.MoveSessionToPoolResponse
+	48, // 87: snakepit.v1.Host.Upgrade:output_type -> snakepit.v1.UpgradeResponse
+	56, // 88: snakepit.v1.Host.ReloadConfig:output_type -> snakepit.v1.ReloadConfigResponse
+	59, // 89: snakepit.v1.Host.SetPoolOverrides:output_type -> snakepit.v1.SetPoolOverridesResponse
+	61, // 90: snakepit.v1.Host.UnsetPoolOverrides:output_type -> snakepit.v1.UnsetPoolOverridesResponse
+	63, // 91: snakepit.v1.Host.ListPoolOverrides:output_type -> snakepit.v1.ListPoolOverridesResponse
+	50, // 92: snakepit.v1.Host.Reload:output_type -> snakepit.v1.ReloadResponse
+	52, // 93: snakepit.v1.Host.DrainWorker:output_type -> snakepit.v1.DrainWorkerResponse
+	54, // 94: snakepit.v1.Host.KillWorker:output_type -> snakepit.v1.KillWorkerResponse
+	72, // [72:95] is the sub-list for method output_type
+	49, // [49:72] is the sub-list for method input_type
+	49, // [49:49] is the sub-list for extension type_name
+	49, // [49:49] is the sub-list for extension extendee
+	0,  // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_snakepit_v1_host_proto_init() }
@@ -5597,7 +5612,7 @@ func file_snakepit_v1_host_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_snakepit_v1_host_proto_rawDesc), len(file_snakepit_v1_host_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   73,
+			NumMessages:   74,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -4,7 +4,6 @@ import (
 	"github.com/snakepit-go/snakepit/host"
 	"github.com/snakepit-go/snakepit/host/internal/engine/durability"
 	"github.com/snakepit-go/snakepit/internal/driver"
-	"github.com/snakepit-go/snakepit/internal/hardware"
 	"github.com/snakepit-go/snakepit/internal/jobwire"
 	"github.com/snakepit-go/snakepit/internal/members"
 	"github.com/snakepit-go/snakepit/internal/memorystore"
@@ -18,7 +17,6 @@ type Snapshot struct {
 
 	Workers     []poolstatus.Worker
 	CPUSeconds  map[driver.WorkerID]float64
-	GPUMemory   []hardware.ProcessMemory               // of all processes of the machine
 	Tools       map[string]map[string]stats.ToolTotals // by pool and tool
 	Healthy     map[string]bool                        // by pool
 	MaxSessions int

@@ -22,6 +22,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/access"
 	"github.com/snakepit-go/snakepit/internal/config"
 	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/poolstatus"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
@@ -55,6 +56,8 @@ type Config struct {
 	ReloadConfig func(ctx context.Context) (config.Reload, error)
 	// Reload replaces the workers of a pool, or of all pools; nil: the engine's Reload alone does.
 	Reload func(ctx context.Context, pool string, opts host.ReloadOptions) error
+	// Workers lists the workers of a pool, or of all pools, with more than the engine knows; nil: the engine's Workers alone does.
+	Workers func(ctx context.Context, pool string) []poolstatus.Worker
 	// Erase erases sessions on all nodes, and names those that are down; nil: that isn't served.
 	Erase func(ctx context.Context, ids ...string) (away []string, err error)
 	// Overrides are the knobs that are set for all hosts; nil: there can't be any.

@@ -79,7 +79,7 @@ func histogramOf(h stats.Histogram) *snakepitv1.Histogram {
 // ListWorkers implements snakepitv1.HostServer.
 func (a *api) ListWorkers(ctx context.Context, req *snakepitv1.ListWorkersRequest) (*snakepitv1.ListWorkersResponse, error) {
 	resp := &snakepitv1.ListWorkersResponse{}
-	for _, w := range a.engine.Workers(req.GetPool()) {
+	for _, w := range a.workers(ctx, req.GetPool()) {
 		if p := access.Of(ctx); !p.Has(access.Operate) || !p.HasPool(w.Pool) { // Keys are callers' arguments.
 			w.Keys = nil
 		}
@@ -88,12 +88,20 @@ func (a *api) ListWorkers(ctx context.Context, req *snakepitv1.ListWorkersReques
 	return resp, nil
 }
 
+func (a *api) workers(ctx context.Context, pool string) []poolstatus.Worker {
+	if a.cfg.Workers == nil {
+		return a.engine.Workers(pool)
+	}
+	return a.cfg.Workers(ctx, pool)
+}
+
 func workerOf(w poolstatus.Worker) *snakepitv1.WorkerStatus {
 	return &snakepitv1.WorkerStatus{
 		Id: string(w.ID), Pool: w.Pool, Node: w.Node, State: string(w.State), Calls: w.Calls, RssBytes: w.RSS,
 		Pid: int32(w.Process.PID), Slots: count(w.Slots), Busy: count(w.Busy), SessionCount: count(w.Sessions), //nolint:gosec // a pid is an int32
 		StartedAt: stamp(w.StartedAt), Errors: w.Errors, LastError: string(w.LastError), RunTimeUs: micros(w.RunTime), Devices: w.Devices, Keys: w.Keys,
-		NotForked: w.NotForked, Sandbox: w.Sandbox, BufferScope: w.BufferScope, Runtime: w.Runtime, Sdk: w.SDK, Executable: strings.ToValidUTF8(w.Executable, "?"),
+		DeviceBytes: w.DeviceMemory,
+		NotForked:   w.NotForked, Sandbox: w.Sandbox, BufferScope: w.BufferScope, Runtime: w.Runtime, Sdk: w.SDK, Executable: strings.ToValidUTF8(w.Executable, "?"),
 	}
 }
 

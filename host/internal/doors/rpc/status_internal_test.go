@@ -72,7 +72,7 @@ func TestWorkerStatusKeepsEveryField(t *testing.T) {
 	got := workerOf(poolstatus.Worker{
 		ID: "w", Pool: "p", Node: "n", Process: driver.Process{PID: 7}, State: "ready", Slots: 2, Busy: 1, Calls: 9, Sessions: 3, RSS: 4, StartedAt: started,
 		Errors: 5, LastError: errdefs.Deadline, RunTime: 6 * time.Microsecond, Devices: []string{"0"},
-		Runtime: "cpython", SDK: "1", Executable: "python", NotForked: "a thread", Sandbox: "landlock", BufferScope: "here", Keys: []string{"model(a)"},
+		Runtime: "cpython", SDK: "1", Executable: "python", NotForked: "a thread", Sandbox: "landlock", BufferScope: "here", Keys: []string{"model(a)"}, DeviceMemory: map[string]uint64{"cuda:0": 1},
 	})
 	everyFieldIsSet(t, got.ProtoReflect())
 	if got.GetId() != "w" || got.GetPool() != "p" || got.GetNode() != "n" || got.GetPid() != 7 || got.GetState() != "ready" || got.GetSlots() != 2 ||
