@@ -132,7 +132,7 @@ func (l *Layer) join(ctx context.Context, run jobstore.Run, call storedCall) job
 	r := calls.Ask(calls.Fetch, jobs.RunID(run.Job.Run))
 	r.Resumable = true
 	defer l.shares.occupy(run.Job.Pool, r.CallID)()
-	o := l.call(ctx, r, cmp.Or(run.Timeout, l.cfg.Timeout)+joinMargin, run)
+	o := l.call(access.With(ctx, access.Trusted()), r, cmp.Or(run.Timeout, l.cfg.Timeout)+joinMargin, run)
 	switch e := errdefs.Of(o.Err); {
 	case o.Err == nil || e.Ran:
 	case e.Reason == errdefs.CallNotFound && l.wouldKnow(ctx, run, call):
