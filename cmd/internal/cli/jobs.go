@@ -78,6 +78,7 @@ func (p *program) jobs(ctx context.Context, e backend.Host, request jobwire.Requ
 // readJobs reads pages until it has limit jobs; zero: all.
 func readJobs(ctx context.Context, e backend.Host, request jobwire.Request, limit uint) (jobList, error) {
 	list := jobList{Jobs: []jobwire.View{}, More: true}
+	places := map[string]int{}
 	for list.More && (limit == 0 || uint(len(list.Jobs)) < limit) {
 		request.Limit = maxJobsOfPage
 		if limit > 0 {
@@ -88,6 +89,11 @@ func readJobs(ctx context.Context, e backend.Host, request jobwire.Request, limi
 			return list, err
 		}
 		for _, job := range page.Jobs {
+			if i, isListed := places[job.ID]; isListed { // Its state has changed between two pages.
+				list.Jobs[i] = job.View()
+				continue
+			}
+			places[job.ID] = len(list.Jobs)
 			list.Jobs = append(list.Jobs, job.View())
 		}
 		request.After, list.More = page.Next, page.Next != ""

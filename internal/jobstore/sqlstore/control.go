@@ -141,7 +141,7 @@ func (c *change) runNow(j job) error {
 	case j.unreadable != nil:
 		return errDamagedRow()
 	case !j.repeats() || !j.isUnfinished():
-		e := errdefs.New(errdefs.Conflict, "the job is no schedule that goes on, so no run was started")
+		e := errdefs.New(errdefs.Conflict, "no run was started, since the job doesn't repeat, or has ended")
 		e.Hint = "retry a failed or cancelled job, or submit the job anew with replace"
 		return e
 	case j.state == jobwire.Running:

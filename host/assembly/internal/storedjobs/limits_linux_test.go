@@ -62,6 +62,23 @@ func TestScheduleBehindALongJobNamesTheShare(t *testing.T) {
 	r.until("the warning has gone", func() bool { return !isInStatus() })
 }
 
+func TestDeclaredScheduleTakesTurnsWithABacklog(t *testing.T) {
+	t.Parallel()
+	r := startWithLimits(t, "pool_size=1", "env.EVERY=1s")
+	for _, id := range []string{"a", "b", "c", "d"} {
+		r.work(id)
+	}
+	r.awaitRun("a")
+	r.awaitWaitFor(polling, "job_share")
+	before := r.runsOf("poll")
+	r.finish("a", "b")
+	r.awaitRun("c")
+	if r.runsOf("poll") == before {
+		t.Error("the schedule waits for the whole backlog")
+	}
+	r.finish("c", "d")
+}
+
 func TestDeclaredScheduleRunsNow(t *testing.T) {
 	t.Parallel()
 	r := startWithLimits(t, "pool_size=1", "env.EVERY=1h")

@@ -108,6 +108,9 @@ func (l *Layer) check(ctx context.Context, r request) (n jobstore.New, err error
 		ID: id, Owner: r.owner, Party: cmp.Or(call.Call.Caller, call.Call.Session, r.carrier.Caller), Plan: call.Call,
 		Digest: callids.Digest(call.request()), IsDeclared: call.Declared, IsDeferred: r.Op == jobwire.Defer, Yields: target.Stream,
 	}
+	if r.isDeclaration { // So no backlog of other jobs keeps it from its turn.
+		n.Party = id
+	}
 	n.Plan.Args = nil
 	if call.Call.Session != "" && target.Pool != "" {
 		if err := l.bindSession(ctx, &n, &call, target); err != nil {
