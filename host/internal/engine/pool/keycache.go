@@ -41,7 +41,7 @@ type cachedKey struct {
 	member   *Member
 	place    fairqueue.Link[*cachedKey]
 	users    int
-	isLoaded bool // a call that used it has ended
+	isLoaded bool // a call that used it has succeeded
 	usedAt   time.Time
 	crowded  time.Duration // how long its calls have lately run in a crowd, while another worker was idle
 }
@@ -154,7 +154,7 @@ func (k *cachedKey) touch(now time.Time) {
 	k.member.cache.byResource[k.Resource].PushFront(&k.place)
 }
 
-// endUse notes the end of a grant. A call that never ran, or has failed sooner than a load ends, has loaded nothing.
+// endUse notes the end of a grant. Only a call that has succeeded shows that its keys are loaded.
 func (c *keyCaches) endUse(g *Grant) {
 	u := g.use
 	if g.took > 0 && !u.hasFailed {
@@ -165,7 +165,7 @@ func (c *keyCaches) endUse(g *Grant) {
 		if u.isCrowded && u.isWarm {
 			k.crowded += g.took
 		}
-		if g.took > 0 && (!u.hasFailed || g.took >= c.loadTime(k.Resource)/2) {
+		if g.took > 0 && !u.hasFailed {
 			k.isLoaded = true
 		}
 		switch {
