@@ -368,6 +368,97 @@ def test_resource_yields_once(load, kind, body, message):
             tools.call("f")
 
 
+PAGING = """
+from typing import Annotated
+import msgspec
+
+class Page(tuple): ...
+
+@resource(scope="call")
+def paging(page: Annotated[int, msgspec.Meta(ge=1)] = 1, size: int = 2) -> Page:
+    return Page(range((page - 1) * size, page * size))
+
+@tool
+KIND items(rows: Page, size: int = 3, **more: str) -> list:
+    return [*rows, size, *more]
+
+@tool(cache=4)
+KIND only(rows: Page) -> list[int]:
+    return list(rows)
+"""
+
+
+@pytest.mark.parametrize("kind", ["def", "async def"])
+def test_other_parameters_of_a_resource_are_arguments_of_its_tools(load, kind):
+    with Harness(load(PAGING.replace("KIND", kind))) as tools:
+        assert tools.call("items") == [0, 1, 2, 3]
+        assert tools.call("items", page=2, size=1, x="y") == [1, 1, "x"]
+        assert [tools.call("only", page=n) for n in (1, 2, 1)] == [[0, 1], [2, 3], [0, 1]]
+        with pytest.raises(errors.InvalidArgumentsError, match="page"):
+            tools.call("only", page=0)
+
+
+USER = """
+from dataclasses import dataclass
+from typing import Annotated, Optional
+
+@dataclass
+class User:
+    name: str
+"""
+
+
+@pytest.mark.parametrize("kind", ["Iterator[User]", "User", "Iterator[User | None]"])
+@pytest.mark.parametrize(
+    "hint", ["User", "User | None = None", "Optional[User]", "Annotated[User | None, 'doc']"]
+)
+def test_no_caller_fills_a_parameter_with_the_type_of_a_resource(load, kind, hint):
+    source = f"@resource(scope='call')\ndef user() -> {kind}:\n    yield User('ann')\n"
+    shop = load(f"{USER}{source}@tool\ndef me(user: {hint}) -> str:\n    return user.name")
+    with Harness(shop) as tools:
+        assert tools.call("me") == "ann"
+        with pytest.raises(errors.InvalidArgumentsError):
+            tools.call("me", user={"name": "root"})
+
+
+def test_optional_resource_may_stand_beside_a_required_one(load):
+    shop = load(f"""{USER}
+@resource(scope="call")
+def required(user: User | None) -> User:
+    return user or User("guest")
+
+@resource(scope="call")
+def optional() -> User | None:
+    return None
+
+@tool
+def both(a: User, b: Annotated[User | None, "doc"]) -> list:
+    return [a.name, b]
+""")
+    with Harness(shop) as tools:
+        assert tools.call("both") == ["guest", None]
+
+
+@pytest.mark.parametrize(
+    ("declared", "imports", "parameters", "outcome"),
+    [
+        ("scope='call'", "from deps import User", "user: User", "would send 'user'"),
+        ("scope='call', autouse=True", "import deps", "", "would run without it"),
+        ("scope='worker'", "from deps import me", None, "would send 'user'"),
+    ],
+)
+def test_resource_that_the_adapter_has_not_imported_stops_the_start(
+    load, monkeypatch, declared, imports, parameters, outcome
+):
+    monkeypatch.setitem(sys.modules, "deps", deps := ModuleType("deps"))
+    source = f"@resource({declared})\ndef signed_in() -> User: ...\n"
+    exec(f"{HEAD}{USER}{source}@tool\ndef me(user: User) -> None: ...", vars(deps))  # noqa: S102
+    own = "" if parameters is None else f"@tool\ndef f({parameters}) -> None: ..."
+    with pytest.raises(DefinitionError, match=f"{outcome}.*from deps import signed_in"):
+        collect(load(f"{imports}\n{own}"))
+    assert collect(load(f"{imports}\nfrom deps import signed_in\n{own}")).tools
+
+
 def test_replaced_resource_makes_none_of_its_needs(load):
     shop = load("""
     @resource(scope="call")

@@ -741,18 +741,17 @@ def test_override_of_a_stream_cannot_return_a_text(load: Load) -> None:
         ("wraps", "def opened() -> Iterator[Rows]"),
     ],
 )
-def test_resource_yields_below_a_decorator(load: Load, order, decorator, head, *, caplog, capsys):
+def test_resource_yields_below_a_decorator(load: Load, order, decorator, head, *, capsys):
     lines = [
         "from collections.abc import AsyncIterator, Iterator",
         "from snakepit import resource",
         "class Rows(list): ...",
         f"{order.format(decorator)}\n{head}:\n yield Rows([1])\n print('closed')",
-        "@tool\ndef f(rows: Rows, maybe: Rows | None = None): return rows",
+        "@tool\ndef f(rows: Rows, maybe: Rows | None = None): return rows + maybe",
     ]
     with load("\n".join(lines)) as tools:
-        assert tools.call("f") == [1]
+        assert tools.call("f") == [1, 1]
     assert capsys.readouterr().out == "closed\n"
-    assert "'maybe' is an argument; to get the resource" in caplog.text
 
 
 def test_resource_whose_decorator_makes_a_list_is_that_list(load: Load) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 import math
+import weakref
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Literal, overload
 
@@ -20,6 +21,9 @@ SCOPES: Final = ("preload", "worker", "key", "session", "call")
 Only a call knows its key, so only its resources can use those with a key.
 """
 _KEEP: Final = 8
+
+marked_functions: Final[weakref.WeakSet[Any]] = weakref.WeakSet()
+"""All resources of this process, whichever module has them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,15 +62,17 @@ def resource(
     keep: int | None = None,
     ttl: float | str | None = None,
 ) -> F | Callable[[F], F]:
-    """Makes a module's function the source of its return type, for the tools of that module.
+    """Makes a function the source of its return type, for an adapter whose module has it.
 
     A parameter with that type gets the object, and is no argument. A function that yields its
     object goes on when the worker, the session or the call ends. It may be ``async def``, and have
     other resources as parameters. A session's resource may take the ``Session``, and a call's the
     ``Context``.
 
-    A parameter gets the resource only if its hint is the type alone, without ``| None`` or
-    ``Annotated``. A resource can take only resources that live at least as long. A worker's
+    If the function is in another module, import it by its name into the adapter's module.
+
+    A parameter also gets the resource if its hint adds ``| None`` or ``Annotated`` to the type. A
+    resource can take only resources that live at least as long. A worker's
     resources are made before the adapter's ``setup``, and end after its ``close``, the newest
     first.
 
@@ -74,6 +80,9 @@ def resource(
     reload, with a new object. It may keep the ``Session``, but not files in ``ctx.tempdir``. It
     ends before ``on_session_close``. When the host stops, it has the rest of ``shutdown_timeout``
     and at least 5 s to end, and what it writes to the state is stored.
+
+    Each other parameter of a call's resource is an argument of the tools that use the resource. A
+    tool needn't declare it, and if it does, the tool's hint and default count.
 
     A call's resource is made before the tool, and ends after the result is serialized and before
     the answer is sent. The tool's exception or cancel is raised at its ``yield``, and the call
@@ -115,8 +124,7 @@ def resource(
         declared = _keyed(scope, (key,) if isinstance(key, str) else tuple(key), keep, ttl)
 
     def mark(function: F) -> F:
-        setattr(function, MARK, declared)
-        return function
+        return _mark(function, declared)
 
     return mark if function is None else mark(function)
 
@@ -144,7 +152,12 @@ def preload(function: F, /) -> F:
     if is_generator(function) or inspect.iscoroutinefunction(function):
         msg = f"@preload takes a plain def: use @resource for {function.__name__}"
         raise DefinitionError(msg)
-    setattr(function, MARK, Declared("preload"))
+    return _mark(function, Declared("preload"))
+
+
+def _mark(function: F, declared: Declared) -> F:
+    setattr(function, MARK, declared)
+    marked_functions.add(function)
     return function
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextvars
 import functools
 import inspect
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import TYPE_CHECKING, Any, Final, NoReturn, Protocol
 
@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
     from snakepit._tools.keyedobjects import Entry, KeyedObjects
     from snakepit._tools.provider import Provider
+    from snakepit._tools.shape import Shape
 
 _NOTHING: Final = object()
 
@@ -52,7 +53,9 @@ class CallNeeds:
     parameters: dict[str, Provider]
     """The tool's parameters that get their objects."""
     defaults: dict[str, Any]
-    """Of the tool's parameters that are keys."""
+    """Of the arguments that resources take."""
+    added: tuple[str, ...]
+    """The arguments that only resources take."""
     is_on_loop: bool
     """The tool is ``async def``."""
 
@@ -71,22 +74,33 @@ def in_order(wanted: Iterable[Provider]) -> list[Provider]:
     return list(found)
 
 
-def key_defaults(
+def with_arguments_of(providers: Iterable[Provider], tool: Shape) -> Shape:
+    """Gives a tool's shape with the further arguments that its resources take."""
+    added = {n: sent for p in providers for n, sent in p.sent.items() if n not in tool.parameters}
+    if not added:
+        return tool
+    parameters = {n: p.replace(kind=p.KEYWORD_ONLY) for n, (p, _) in added.items()}
+    by_kind = sorted((tool.parameters | parameters).items(), key=lambda item: item[1].kind)
+    hints = tool.hints | {name: hint for name, (_, hint) in added.items()}
+    return replace(tool, parameters=dict(by_kind), hints=hints)
+
+
+def defaults_of(
     tool: str, providers: Iterable[Provider], arguments: Mapping[str, inspect.Parameter]
 ) -> dict[str, Any]:
-    """Gives the default of each parameter that is a key; LEFT_OUT for none.
+    """Gives the default of each argument that a resource takes; LEFT_OUT for none.
 
     Raises:
         DefinitionError: the tool lacks such a parameter.
     """
     defaults = {}
-    for keyed in filter(None, (p.keyed for p in providers)):
-        for name in keyed.arguments:
+    for p in providers:
+        for name in p.sent if p.keyed is None else p.keyed.arguments:
             found = arguments.get(name)
             if found is None or found.kind not in (found.POSITIONAL_OR_KEYWORD, found.KEYWORD_ONLY):
                 msg = (
-                    f"tool {tool!r}: the resource {keyed.name} has the key {name!r}, so the tool "
-                    "needs a named argument with that name"
+                    f"tool {tool!r}: the resource {p.function.__name__} takes {name!r}, so the "
+                    "tool needs a named argument with that name"
                 )
                 raise DefinitionError(msg)
             defaults[name] = LEFT_OUT if found.default is inspect.Parameter.empty else found.default
@@ -130,15 +144,14 @@ class CallScope:
             if p.keyed is not None:
                 objects[p] = self._borrow(p.keyed, named, mask)
                 continue
-            made = self._make(p)
+            made = self._make(p, named)
             if p.yields and type(made) is GeneratorType:
                 made = _first(p, next(made, _NOTHING))
             elif type(made) is CoroutineType or (p.yields and type(made) is AsyncGeneratorType):
                 with mask:  # the task would go on unseen
                     made = self._on_loop(_first_async(p, made))
             objects[p] = made
-        for name, p in self._needs.parameters.items():
-            named[name] = objects[p]
+        self._fill(named)
 
     def _borrow(
         self, keyed: KeyedObjects, named: dict[str, Any], mask: AbstractContextManager[object]
@@ -198,14 +211,13 @@ class CallScope:
                 continue
             if p.needs:
                 await self._needs.lasting.open_in_thread(_lasting_needs(p))
-            made = self._make(p)
+            made = self._make(p, named)
             if p.yields and type(made) is GeneratorType:
                 made = _first(p, next(made, _NOTHING))
             elif type(made) is CoroutineType or (p.yields and type(made) is AsyncGeneratorType):
                 made = await _first_async(p, made)
             objects[p] = made
-        for name, p in self._needs.parameters.items():
-            named[name] = objects[p]
+        self._fill(named)
 
     async def _borrow_async(self, keyed: KeyedObjects, named: dict[str, Any]) -> Any:
         while True:
@@ -241,12 +253,24 @@ class CallScope:
 
     # For both.
 
-    def _make(self, p: Provider) -> Any:
+    def _fill(self, named: dict[str, Any]) -> None:
+        for name in self._needs.added:
+            del named[name]
+        for name, p in self._needs.parameters.items():
+            named[name] = self._objects[p]
+
+    def _argument(self, named: dict[str, Any], name: str) -> Any:
+        value = named.get(name, LEFT_OUT)
+        return self._needs.defaults[name] if value is LEFT_OUT else value
+
+    def _make(self, p: Provider, named: dict[str, Any]) -> Any:
         """Calls a resource's function, and holds its generator if it has one."""
         given = self._needs.lasting.objects_of(_lasting_needs(p)) if p.needs else {}
         for name, need in p.needs.items():
             if name not in given:
                 given[name] = current() if need is None else self._objects[need]
+        for name in p.sent:
+            given[name] = self._argument(named, name)
         made = p.function(**given)
         if not p.yields:
             return made
@@ -259,11 +283,7 @@ class CallScope:
 
     def _claim(self, keyed: KeyedObjects, named: dict[str, Any], *, in_thread: bool) -> _Lease:
         """Claims the entry for the call's key. With in_thread, another thread loads a new one."""
-        values = []
-        for name in keyed.arguments:
-            value = named.get(name, LEFT_OUT)
-            values.append(self._needs.defaults[name] if value is LEFT_OUT else value)
-        entry, is_new = keyed.claim(tuple(values))
+        entry, is_new = keyed.claim(tuple([self._argument(named, n) for n in keyed.arguments]))
         lease = _Lease(keyed, entry, is_loader=is_new and not in_thread)
         self._held.append(lease)
         if is_new and in_thread:

@@ -16,7 +16,8 @@ from collections.abc import (
     Iterator,
 )
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
+from types import UnionType
+from typing import TYPE_CHECKING, Any, Final, Union, get_args, get_origin
 
 from snakepit import errors
 from snakepit._api.context import Context, current, running
@@ -26,11 +27,12 @@ from snakepit._api.resource import resource as resource  # noqa: PLC0414  as abo
 from snakepit._api.tool import DefinitionError
 from snakepit._sessions.session import Session
 from snakepit._tools import adapterargs, callresources, variables
-from snakepit._tools.hints import unaliased
+from snakepit._tools.hints import bare, unaliased
 from snakepit._tools.lastingsession import LastingSession
-from snakepit._tools.provider import Provider
+from snakepit._tools.provider import Provider, named_by, yielded_kind
 from snakepit._tools.reading import signature_of
 from snakepit._tools.shape import shape_of
+from snakepit._tools.strayresources import StrayResources
 from snakepit._tools.tothread import to_thread
 from snakepit._values.annotations import read_signature
 
@@ -51,6 +53,16 @@ def _is_resource(name: str, value: Any) -> bool:
     if inspect.isfunction(value):
         return hasattr(value, MARK)
     return type(value) is _CACHED and hasattr(value, MARK) and value.__name__ == name
+
+
+def _is_among(hint: Any, kinds: list[Any]) -> bool:
+    return hint in kinds or unaliased(hint) in kinds or bare(hint) in kinds
+
+
+def _layers(function: Any) -> list[Any]:
+    """Lists a function and those that it wraps, one of which has got the mark."""
+    found: list[Any] = []
+    return [inspect.unwrap(function, stop=found.append), *found]
 
 
 def _allows_steps(hint: Any) -> bool:
@@ -88,7 +100,9 @@ class Resources:
         self._run: Callable[[Awaitable[Any], contextvars.Context], Any]
         module = sys.modules.get(getattr(source, "__module__", ""), source)
         names = getattr(source, "__globals__", None) or getattr(module, "__dict__", {})
-        self._add_all([f for name, f in names.items() if _is_resource(name, f)])
+        functions = [f for name, f in names.items() if _is_resource(name, f)]
+        self._add_all(functions)
+        self.strays = StrayResources([layer for f in functions for layer in _layers(f)], names)
 
     def _add_all(self, functions: list[Any]) -> None:
         left = list(dict.fromkeys(functions))
@@ -99,6 +113,8 @@ class Resources:
             *results,
             *(k for r in results if get_origin(r) in _STEPS for k in get_args(r)),
         ]
+        kinds += [bare(kind) for kind in kinds if get_origin(kind) in (Union, UnionType)]
+        kinds = [kind for kind in kinds if getattr(kind, "__module__", "") != "builtins"]
         while left:
             lacking = {function: self._add(function, kinds) for function in left}
             if all(lacking.values()):
@@ -107,7 +123,7 @@ class Resources:
                     "resource in the adapter's module that lives as long or longer, and resources "
                     "can't need each other. That fails for: "
                     f"{', '.join(lacking[left[0]])}. Only @preload takes adapter_args, and only a "
-                    "call's resource takes the Context or a resource with a key"
+                    "call's resource takes the tool's arguments, the Context or a resource with a key"
                 )
                 raise DefinitionError(msg)
             left = [function for function in left if lacking[function]]
@@ -130,7 +146,7 @@ class Resources:
             has_steps and not (scope == "preload" and shape.is_async)
         )
         if yields:
-            kind = next(iter(get_args(kind)), None)  # the T of Iterator[T]
+            kind = yielded_kind(kind)
         needs: dict[str, Provider | None] = {
             n: p
             for n, p in self.needed(hints).items()
@@ -142,25 +158,25 @@ class Resources:
             if others.pop(key, None) is None:
                 msg = f"resource {name}: its key {key!r} must be one of its parameters"
                 raise DefinitionError(msg)
-        awaited = [
-            n for n in others if n in hints and (hints[n] in kinds or unaliased(hints[n]) in kinds)
-        ]
-        if awaited or (others and scope != "preload"):
+        awaited = [n for n in others if n in hints and _is_among(hints[n], kinds)]
+        if awaited or (others and scope not in ("preload", "call")):
             return awaited or list(others)
         arguments = None
-        if others:
+        if others and scope == "preload":
             arguments = signature_of(
                 name, replace(shape, parameters=others, left_out=frozenset(), copies_defaults=False)
             )
         if kind in (None, type(None)):
             kind = object()  # the resource only runs, and no hint matches this kind
-        elif kind is Any or kind.__module__ == "builtins" or self.needed({name: kind}):
+        elif kind is Any or kind.__module__ == "builtins" or self._has_kind(kind):
             msg = (
                 f"resource {name}: {kind} isn't its type alone: tools find a resource by its "
                 "return type, so give it a class or a NewType of its own"
             )
             raise DefinitionError(msg)
         p = Provider(function, scope, kind, needs, yields, arguments, autouse=declared.autouse)
+        if scope == "call":
+            p.sent = {n: (parameter, hints.get(n, Any)) for n, parameter in others.items()}
         if declared.key:
             from snakepit._tools.keyedobjects import KeyedObjects  # noqa: PLC0415  few need it
 
@@ -168,6 +184,9 @@ class Resources:
             p.keyed = KeyedObjects(name, declared, make, is_async=bool(shape.is_async))
         self._providers.append(p)
         return []
+
+    def _has_kind(self, kind: Any) -> bool:
+        return any(p.kind in (kind, unaliased(kind)) for p in self._providers)
 
     def parameters(self) -> set[str]:
         """Names the adapter_args that @preload functions take."""
@@ -198,7 +217,7 @@ class Resources:
                 need.is_lazy = True
         for p, value in chosen.items():
             p.function = functools.partial(lambda given: given, value)
-            p.needs, p.yields, p.arguments, p.keyed = {}, False, None, None
+            p.needs, p.yields, p.arguments, p.keyed, p.sent = {}, False, None, None, {}
 
     def _named(self, key: Any) -> Provider:
         for p in self._providers:
@@ -216,9 +235,10 @@ class Resources:
 
     def needed(self, hints: Mapping[str, Any]) -> dict[str, Provider]:
         """Picks the parameters that get a resource."""
-        given = [(name, hint) for name, hint in hints.items() if name != "return"]
-        providers = self._providers
-        return {n: p for n, hint in given for p in providers if p.kind in (hint, unaliased(hint))}
+        if not self._providers:
+            return {}
+        found = {n: named_by(hint, self._providers) for n, hint in hints.items() if n != "return"}
+        return {name: p for name, p in found.items() if p is not None}
 
     def used_by(self, needs: Mapping[str, Provider]) -> list[Provider]:
         """Lists all resources that a tool with these parameters uses, each after its needs."""

@@ -21,10 +21,10 @@ from typing import (
 from snakepit import errors
 from snakepit._api.tool import NAME, RESERVED, Cancel, Definition, DefinitionError
 from snakepit._sessions import lateend
-from snakepit._tools import batchhints, calling, reading, uritemplate
+from snakepit._tools import batchhints, calling, callresources, reading, uritemplate
 from snakepit._tools.cache import Cache
-from snakepit._tools.callresources import CallNeeds, key_defaults
-from snakepit._tools.hints import bare, has_factory
+from snakepit._tools.callresources import CallNeeds
+from snakepit._tools.hints import has_factory
 from snakepit._tools.hooks import CLOSE, OPEN, RESTORE, Hook, signature_of
 from snakepit._tools.resources import Resources
 from snakepit._tools.tothread import to_thread
@@ -131,30 +131,34 @@ def make_tool(
     Raises:
         DefinitionError: the function doesn't fit them.
     """
-    hints = shape.hints
-    needs = resources.needed(hints)
-    _warn_of_near_resources(d.name, {n: h for n, h in hints.items() if n not in needs}, resources)
+    needs = resources.needed(shape.hints)
+    used = resources.used_by(needs)
+    sent = callresources.with_arguments_of(used, shape)
+    hints = sent.hints
+    arguments = {name: h for name, h in hints.items() if name not in needs and name != "return"}
+    resources.strays.check(d.name, shape.module, arguments)
     options: frozenset[str] = frozenset()
     if d.batch:
-        hints, options = batchhints.of_one_call(d.name, shape, needs)
+        hints, options = batchhints.of_one_call(d.name, sent, needs)
         shape = replace(shape, left_out=frozenset())  # each call has an item in each list
-    if known is None or needs or d.batch:
-        s = reading.signature_of(d.name, shape.reshaped(hints, needs))
-    else:
-        s = known
+    sent = replace(sent.reshaped(hints, needs), left_out=shape.left_out)
+    s = reading.signature_of(d.name, sent) if known is None or used or d.batch else known
     _warn_of_hints(s)
-    used = resources.used_by(needs)
     _check_fit(d, s, options, in_session=any(p.scope == "session" for p in used))
     of_call = None
     if any(p.is_per_call() for p in used):
-        defaults = key_defaults(d.name, used, shape.reshaped(hints, needs).parameters)
-        _check_batch_keys(d, defaults.keys() - options)
-        per_call = {name: p for name, p in needs.items() if p.is_per_call()}
-        of_call = CallNeeds(resources, per_call, defaults, is_on_loop=s.is_async)
+        _check_batch_keys(d, {n for p in used if p.keyed for n in p.keyed.arguments} - options)
+        of_call = CallNeeds(
+            resources,
+            parameters={name: p for name, p in needs.items() if p.is_per_call()},
+            defaults=callresources.defaults_of(d.name, used, sent.parameters),
+            added=tuple(sent.parameters.keys() - shape.parameters.keys()),
+            is_on_loop=s.is_async,
+        )
     passing = calling.passing_of(function, shape, s, by_name=d.by_name)
     if passing.with_defaults & shape.left_out and s.leaves_out:
         shape = replace(shape, left_out=shape.left_out - passing.with_defaults)
-        s = reading.signature_of(d.name, shape.reshaped(hints, needs))
+        s = reading.signature_of(d.name, replace(sent, left_out=shape.left_out))
     function = calling.adapted(passing.twin or function, shape, s, passing.by_place)
     if lasting := {name: p for name, p in needs.items() if not p.is_per_call()}:
         function = resources.inject(function, lasting, is_async=s.is_async)
@@ -241,13 +245,6 @@ def _warn_of_hints(signature: Signature) -> None:
     # The default log level hides warnings, and a check that is off must be seen.
     for sentence in signature.ignored:
         _logger.error("tool %r: %s", signature.name, sentence)
-
-
-def _warn_of_near_resources(tool: str, hints: dict[str, Any], resources: Resources) -> None:
-    """Reports a hint such as ``Database | None``, which callers fill although it's a resource's."""
-    for name in resources.needed({name: bare(hint) for name, hint in hints.items()}):
-        text = "tool %r: %r is an argument; to get the resource, write its type alone as the hint"
-        _logger.error(text, tool, name)
 
 
 def _views(d: Definition, hints: dict[str, Any]) -> frozenset[str]:
