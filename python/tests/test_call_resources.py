@@ -448,7 +448,7 @@ def both(a: User, b: Annotated[User | None, "doc"]) -> list:
     ],
 )
 def test_resource_that_the_adapter_has_not_imported_stops_the_start(
-    load, monkeypatch, declared, imports, parameters, outcome
+    declared, imports, parameters, outcome, *, load, monkeypatch
 ):
     monkeypatch.setitem(sys.modules, "deps", deps := ModuleType("deps"))
     source = f"@resource({declared})\ndef signed_in() -> User: ...\n"

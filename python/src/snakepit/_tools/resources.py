@@ -123,7 +123,8 @@ class Resources:
                     "resource in the adapter's module that lives as long or longer, and resources "
                     "can't need each other. That fails for: "
                     f"{', '.join(lacking[left[0]])}. Only @preload takes adapter_args, and only a "
-                    "call's resource takes the tool's arguments, the Context or a resource with a key"
+                    "call's resource takes the tool's arguments, the Context or a resource with "
+                    "a key"
                 )
                 raise DefinitionError(msg)
             left = [function for function in left if lacking[function]]
