@@ -197,6 +197,11 @@ func (c *change) renew(j job, r record) job {
 	}
 	j.Plan.Attempts, j.Plan.Timeout = r.Detail.Plan.Attempts, r.Detail.Plan.Timeout
 	j.CallSize, j.CallSum, j.IsDeclared, j.Yields = r.Detail.CallSize, r.Detail.CallSum, r.Detail.IsDeclared, r.Detail.Yields
+	if strings.HasPrefix(j.party, asidePrefix) {
+		j.Party = r.Party
+	} else {
+		j.party = r.Party
+	}
 	c.afterRows("UPDATE snakepit.call SET bytes = ? WHERE seq = ?", r.Call, j.seq)
 	c.put(j)
 	return j
