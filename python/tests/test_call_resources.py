@@ -327,7 +327,26 @@ def test_result_is_cached_only_after_the_resource_has_ended_well(load):
         with pytest.raises(errors.Error, match="no commit"):
             tools.call("read")
         assert [tools.call("read"), tools.call("read")] == [1, 1]
-    assert shop.log == ["end", "end"]
+    assert shop.log == ["end"] * 3
+
+
+@pytest.mark.parametrize("kind", ["def", "async def"])
+def test_cache_skips_no_guard(load, kind):
+    shop = load(f"""
+    @resource(scope="call", autouse=True)
+    def guard() -> None:
+        if log:
+            raise errors.ConflictError("banned")
+
+    @tool(cache=4)
+    {kind} read() -> int:
+        return 1
+    """)
+    with Harness(shop) as tools:
+        assert tools.call("read") == 1
+        shop.log.append("ban")
+        with pytest.raises(errors.ConflictError):
+            tools.call("read")
 
 
 def test_threads_of_a_failed_tool_end_before_its_resources(load):
@@ -444,6 +463,8 @@ def both(a: User, b: Annotated[User | None, "doc"]) -> list:
     [
         ("scope='call'", "from deps import User", "user: User", "would send 'user'"),
         ("scope='call', autouse=True", "import deps", "", "would run without it"),
+        ("scope='call', autouse=True", "from deps import User", "", "would run without it"),
+        ("scope='worker'", "from deps import User", "user: User", "would send 'user'"),
         ("scope='worker'", "from deps import me", None, "would send 'user'"),
     ],
 )
@@ -452,11 +473,49 @@ def test_resource_that_the_adapter_has_not_imported_stops_the_start(
 ):
     monkeypatch.setitem(sys.modules, "deps", deps := ModuleType("deps"))
     source = f"@resource({declared})\ndef signed_in() -> User: ...\n"
-    exec(f"{HEAD}{USER}{source}@tool\ndef me(user: User) -> None: ...", vars(deps))  # noqa: S102
+    if parameters is None:
+        source += "@tool\ndef me(user: User) -> None: ..."
+    exec(f"{HEAD}{USER}{source}", vars(deps))  # noqa: S102
     own = "" if parameters is None else f"@tool\ndef f({parameters}) -> None: ..."
     with pytest.raises(DefinitionError, match=f"{outcome}.*from deps import signed_in"):
         collect(load(f"{imports}\n{own}"))
     assert collect(load(f"{imports}\nfrom deps import signed_in\n{own}")).tools
+
+
+def test_resource_of_another_adapter_in_the_process_refuses_no_tool(load, monkeypatch):
+    monkeypatch.setitem(sys.modules, "other", other := ModuleType("other"))
+    source = "@resource(scope='call', autouse=True)\ndef user() -> User: ...\n@tool\ndef f(): ..."
+    exec(f"{HEAD}{USER}{source}", vars(other))  # noqa: S102
+    shop = load("import other\n@tool\ndef add(user: other.User) -> str:\n    return user.name")
+    with Harness(shop) as tools:
+        assert tools.call("add", user={"name": "ann"}) == "ann"
+
+
+def test_hint_gets_the_closest_resource_whatever_the_order_of_definitions(load):
+    shop = load("""
+    from typing import Annotated
+    class Name(str): ...
+    class Repo(str): ...
+    Replica = Annotated[Name, "replica"]
+
+    @resource
+    def primary() -> Name:
+        return Name("primary")
+
+    @resource
+    def repo(db: Replica) -> Repo:
+        return Repo(db)
+
+    @resource
+    def replica() -> Replica:
+        return Name("replica")
+
+    @tool
+    def f(a: Repo, b: Replica | None, c: Annotated[Replica, "doc"], d: Name | None) -> str:
+        return " ".join([a, b, c, d])
+    """)
+    with Harness(shop) as tools:
+        assert tools.call("f") == "replica replica replica primary"
 
 
 def test_replaced_resource_makes_none_of_its_needs(load):
@@ -513,6 +572,19 @@ def test_no_call_commits_the_row_of_a_failed_one_with_sqlalchemy(load, tmp_path)
 @pytest.mark.parametrize(
     ("text", "message"),
     [
+        ("@resource(scope='call')\ndef a() -> str | None: ...", "NewType"),
+        (
+            "from typing import *\n@resource(scope='call')\ndef a() -> Annotated[Db, 1]: ...",
+            "NewType",
+        ),
+        ("@resource(scope='call')\ndef a(**more) -> Db: ...", "named arguments"),
+        (
+            (
+                "@resource(scope='call', autouse=True)\ndef a(n: int = 1) -> None: ...\n"
+                "@resource(scope='call', autouse=True)\ndef b(n: int = 2) -> None: ..."
+            ),
+            "different hints or defaults",
+        ),
         ("@resource(autouse=True)\ndef a() -> Db: ...", "scope='call'"),
         ("@resource\ndef a(ctx: Context) -> Db: ...", "only a call's resource"),
         (

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import inspect
 import math
-import weakref
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, Literal, overload
 
@@ -22,8 +21,8 @@ Only a call knows its key, so only its resources can use those with a key.
 """
 _KEEP: Final = 8
 
-marked_functions: Final[weakref.WeakSet[Any]] = weakref.WeakSet()
-"""All resources of this process, whichever module has them."""
+defining_modules: Final[set[str]] = set()
+"""The names of the modules in which this process has defined resources."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,8 +88,8 @@ def resource(
     fails even if the resource catches it. An exception after the ``yield`` fails the call, and no
     cancel interrupts that code. A ``def`` resource runs in the tool's thread, which for an ``async
     def`` tool is that of the event loop. A stream has one object until its last chunk. A batch has
-    one for all its calls, and sees a failure only if none of them succeeds. A result from the
-    cache needs no resource.
+    one for all its calls, and sees a failure only if none of them succeeds. A call's resources run
+    also if the result comes from the cache, so a batch with a cache can't have any.
 
     A resource with a key takes the key's arguments and the worker's resources. Calls that want the
     same key wait for one load, and only they fail if it fails. No object ends while a call uses
@@ -157,7 +156,7 @@ def preload(function: F, /) -> F:
 
 def _mark(function: F, declared: Declared) -> F:
     setattr(function, MARK, declared)
-    marked_functions.add(function)
+    defining_modules.add(function.__module__)
     return function
 
 

@@ -31,6 +31,9 @@ def run_tool(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:
         call.cached.search()
     found = call.cached.result()
     if found is not None:
+        if (needs := call.tool.resources) is not None and needs.may_refuse:
+            token = call.token or NO_TOOL
+            within.run(CallScope(needs), named, token, lambda: None, call.raise_if_stopped)
         return Encoded(found)
     value = _run(call, positional, named)
     return _kept(call, call.cached, value)
@@ -151,11 +154,17 @@ async def run_async_tool(call: Call, positional: list[Any], named: dict[str, Any
     call.cached.search()
     found = await call.cached.result_async()
     if found is not None:
+        if (needs := call.tool.resources) is not None and needs.may_refuse:
+            await within.run_async(CallScope(needs), named, _nothing, call.raise_if_stopped)
         return Encoded(found)
     value = await _run_async(call, positional, named)
     if call.in_child():
         return value
     return _kept(call, call.cached, value)
+
+
+async def _nothing() -> None:
+    """Stands for a tool whose result is in the cache."""
 
 
 async def _run_async(call: Call, positional: list[Any], named: dict[str, Any]) -> Any:

@@ -60,6 +60,11 @@ class CallNeeds:
     """The tool is ``async def``."""
 
     @functools.cached_property
+    def may_refuse(self) -> bool:
+        """Whether a resource may check the caller, and so runs also for a result from the cache."""
+        return any(p.scope == "call" for p in self.providers)
+
+    @functools.cached_property
     def providers(self) -> list[Provider]:
         """Each comes after those that it needs. A test may replace some before the first call."""
         return [p for p in self.lasting.used_by(self.parameters) if p.is_per_call()]
@@ -74,14 +79,27 @@ def in_order(wanted: Iterable[Provider]) -> list[Provider]:
     return list(found)
 
 
-def with_arguments_of(providers: Iterable[Provider], tool: Shape) -> Shape:
-    """Gives a tool's shape with the further arguments that its resources take."""
-    added = {n: sent for p in providers for n, sent in p.sent.items() if n not in tool.parameters}
+def with_arguments_of(name: str, providers: Iterable[Provider], tool: Shape) -> Shape:
+    """Gives a tool's shape with the further arguments that its resources take.
+
+    Raises:
+        DefinitionError: two resources declare one argument in different ways.
+    """
+    added: dict[str, tuple[inspect.Parameter, Any]] = {}
+    for p in providers:
+        for n in [n for n in p.sent if n not in tool.parameters]:
+            (first, first_hint), (own, hint) = added.setdefault(n, p.sent[n]), p.sent[n]
+            if first is not own and (first_hint, repr(first.default)) != (hint, repr(own.default)):
+                msg = (
+                    f"tool {name!r}: {p.function.__name__} and another of its resources take {n!r} "
+                    "with different hints or defaults; make them alike, or rename one"
+                )
+                raise DefinitionError(msg)
     if not added:
         return tool
     parameters = {n: p.replace(kind=p.KEYWORD_ONLY) for n, (p, _) in added.items()}
     by_kind = sorted((tool.parameters | parameters).items(), key=lambda item: item[1].kind)
-    hints = tool.hints | {name: hint for name, (_, hint) in added.items()}
+    hints = tool.hints | {n: hint for n, (_, hint) in added.items()}
     return replace(tool, parameters=dict(by_kind), hints=hints)
 
 

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Union, get_args, get_or
 from snakepit._tools.hints import bare, unaliased
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterator, Sequence
     from inspect import Parameter
 
     from snakepit._tools.keyedobjects import KeyedObjects
     from snakepit._tools.signature import Signature
 
-_GENERAL_MODULES: Final = ("builtins", "typing", "collections.abc", "contextlib")
+_UNIONS: Final = (Union, UnionType)
 
 
 @dataclass(eq=False)
@@ -50,26 +50,25 @@ class Provider:
         return self.scope in ("key", "call")
 
 
-def yielded_kind(hint: Any) -> Any:
-    """Gives the T of a generator's ``Iterator[T]``, or the class that its hint names directly."""
-    if get_args(hint):
-        return get_args(hint)[0]
-    is_own_class = getattr(hint, "__module__", "builtins") not in _GENERAL_MODULES
-    return hint if is_own_class else None
-
-
 def named_by(hint: Any, providers: Sequence[Provider]) -> Provider | None:
-    """Finds the resource whose type is closest to a hint: ``Annotated`` and None may be added."""
-    plain = unaliased(hint)
-    inner = get_args(plain)[0] if get_origin(plain) is Annotated else plain
-    for kind in (hint, plain, inner, bare(hint)):
+    """Finds the resource whose type is closest to a hint, which may add ``Annotated`` and None."""
+    for kind in _peeled(hint):
         for p in providers:
             if p.kind == kind:
                 return p
-    return next((p for p in providers if _may_be_none(p) and bare(p.kind) == bare(hint)), None)
+    optional = (p for p in providers if p.scope == "call" and get_origin(p.kind) in _UNIONS)
+    return next((p for p in optional if bare(p.kind) == bare(hint)), None)
 
 
-def _may_be_none(p: Provider) -> bool:
-    """Recognizes a call's resource with the type ``T | None``, where T is a class of its own."""
-    is_union = get_origin(p.kind) in (Union, UnionType)
-    return p.scope == "call" and is_union and bare(p.kind).__module__ not in _GENERAL_MODULES
+def _peeled(hint: Any) -> Iterator[Any]:
+    """Gives a hint, and what is left after each of its aliases, ``Annotated`` and None has gone."""
+    yield hint
+    yield (plain := unaliased(hint))
+    origin, parts = get_origin(plain), [p for p in get_args(plain) if p is not type(None)]
+    if origin is Annotated:
+        if len(parts) > 2:  # nested ones are flattened
+            yield from _peeled(Annotated[*parts[:-1]])
+        else:
+            yield from _peeled(parts[0])
+    elif origin in _UNIONS and len(parts) == 1:
+        yield from _peeled(parts[0])

@@ -1,4 +1,4 @@
-"""Objects that tools get by their types: finding them, and keeping those that outlast a call."""
+"""Objects that tools get by their types, and the lives of those that outlast a call."""
 
 from __future__ import annotations
 
@@ -11,67 +11,28 @@ import sys
 import threading
 from collections.abc import (
     AsyncGenerator,
-    AsyncIterator,
     Generator,
-    Iterator,
 )
-from dataclasses import dataclass, field, replace
-from types import UnionType
-from typing import TYPE_CHECKING, Any, Final, Union, get_args, get_origin
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, Final
 
 from snakepit import errors
-from snakepit._api.context import Context, current, running
-from snakepit._api.resource import MARK, SCOPES, Declared, is_generator
+from snakepit._api.context import current, running
+from snakepit._api.resource import MARK
 from snakepit._api.resource import preload as preload  # noqa: PLC0414  stored pickles name it here
 from snakepit._api.resource import resource as resource  # noqa: PLC0414  as above
 from snakepit._api.tool import DefinitionError
-from snakepit._sessions.session import Session
-from snakepit._tools import adapterargs, callresources, variables
-from snakepit._tools.hints import bare, unaliased
+from snakepit._tools import adapterargs, callresources, resourcereader, variables
+from snakepit._tools.hints import unaliased
 from snakepit._tools.lastingsession import LastingSession
-from snakepit._tools.provider import Provider, named_by, yielded_kind
-from snakepit._tools.reading import signature_of
-from snakepit._tools.shape import shape_of
+from snakepit._tools.provider import Provider, named_by
 from snakepit._tools.strayresources import StrayResources
 from snakepit._tools.tothread import to_thread
-from snakepit._values.annotations import read_signature
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
 
-
-_STEPS: Final[tuple[object, ...]] = (
-    *(Iterator, Generator, contextlib.AbstractContextManager),
-    *(AsyncIterator, AsyncGenerator, contextlib.AbstractAsyncContextManager),
-)
-_OWN_PARAMETERS: Final = (("session", Session), ("call", Context))
-_CACHED: Final = type(functools.cache(len))
-
-
-def _is_resource(name: str, value: Any) -> bool:
-    """Reports whether a name in a module stands for a resource, also below functools.cache."""
-    if inspect.isfunction(value):
-        return hasattr(value, MARK)
-    return type(value) is _CACHED and hasattr(value, MARK) and value.__name__ == name
-
-
-def _is_among(hint: Any, kinds: list[Any]) -> bool:
-    return hint in kinds or unaliased(hint) in kinds or bare(hint) in kinds
-
-
-def _layers(function: Any) -> list[Any]:
-    """Lists a function and those that it wraps, one of which has got the mark."""
-    found: list[Any] = []
-    return [inspect.unwrap(function, stop=found.append), *found]
-
-
-def _allows_steps(hint: Any) -> bool:
-    """Reports whether a generator below a decorator may yield its object, not a list's items."""
-    if get_origin(hint) not in _STEPS:
-        return hint is None
-    item = next(iter(get_args(hint)), Any)
-    is_own_type = item is not Any and getattr(item, "__module__", "builtins") != "builtins"
-    return is_own_type or item in (None, type(None))
+    from snakepit._sessions.session import Session
 
 
 @dataclass
@@ -100,94 +61,16 @@ class Resources:
         self._run: Callable[[Awaitable[Any], contextvars.Context], Any]
         module = sys.modules.get(getattr(source, "__module__", ""), source)
         names = getattr(source, "__globals__", None) or getattr(module, "__dict__", {})
-        functions = [f for name, f in names.items() if _is_resource(name, f)]
-        self._add_all(functions)
-        self.strays = StrayResources([layer for f in functions for layer in _layers(f)], names)
+        functions = resourcereader.functions_among(names)
+        for p, shape in resourcereader.read_all(functions).items():
+            self._providers.append(p)
+            if p.scope == "key":
+                from snakepit._tools.keyedobjects import KeyedObjects  # noqa: PLC0415  few need it
 
-    def _add_all(self, functions: list[Any]) -> None:
-        left = list(dict.fromkeys(functions))
-        results = [shape_of(f.__name__, f, None).hints.get("return") for f in left]
-        kinds = [
-            Session,
-            Context,
-            *results,
-            *(k for r in results if get_origin(r) in _STEPS for k in get_args(r)),
-        ]
-        kinds += [bare(kind) for kind in kinds if get_origin(kind) in (Union, UnionType)]
-        kinds = [kind for kind in kinds if getattr(kind, "__module__", "") != "builtins"]
-        while left:
-            lacking = {function: self._add(function, kinds) for function in left}
-            if all(lacking.values()):
-                msg = (
-                    f"resource {left[0].__name__}: each parameter needs the type of another "
-                    "resource in the adapter's module that lives as long or longer, and resources "
-                    "can't need each other. That fails for: "
-                    f"{', '.join(lacking[left[0]])}. Only @preload takes adapter_args, and only a "
-                    "call's resource takes the tool's arguments, the Context or a resource with "
-                    "a key"
-                )
-                raise DefinitionError(msg)
-            left = [function for function in left if lacking[function]]
-
-    def _add(self, function: Callable[..., Any], kinds: list[Any]) -> list[str]:
-        """Adds a resource, or names the parameters whose resources aren't known yet.
-
-        kinds are the types of all resources.
-        """
-        declared: Declared = getattr(function, MARK)
-        name, scope = function.__name__, declared.scope
-        shape = shape_of(name, function, None)
-        for _, why in shape.unresolved:
-            msg = f"resource {name}: a type hint can't be resolved: {why}"
-            raise DefinitionError(msg)
-        hints = shape.hints
-        kind = hints.pop("return", None)
-        has_steps = shape.yields and _allows_steps(kind)
-        yields = is_generator(function) or (
-            has_steps and not (scope == "preload" and shape.is_async)
-        )
-        if yields:
-            kind = yielded_kind(kind)
-        needs: dict[str, Provider | None] = {
-            n: p
-            for n, p in self.needed(hints).items()
-            if SCOPES.index(p.scope) <= SCOPES.index(scope) and (p.keyed is None or scope == "call")
-        }
-        needs |= {n: None for n, hint in hints.items() if (scope, hint) in _OWN_PARAMETERS}
-        others = {n: p for n, p in read_signature(function).parameters.items() if n not in needs}
-        for key in declared.key:
-            if others.pop(key, None) is None:
-                msg = f"resource {name}: its key {key!r} must be one of its parameters"
-                raise DefinitionError(msg)
-        awaited = [n for n in others if n in hints and _is_among(hints[n], kinds)]
-        if awaited or (others and scope not in ("preload", "call")):
-            return awaited or list(others)
-        arguments = None
-        if others and scope == "preload":
-            arguments = signature_of(
-                name, replace(shape, parameters=others, left_out=frozenset(), copies_defaults=False)
-            )
-        if kind in (None, type(None)):
-            kind = object()  # the resource only runs, and no hint matches this kind
-        elif kind is Any or kind.__module__ == "builtins" or self._has_kind(kind):
-            msg = (
-                f"resource {name}: {kind} isn't its type alone: tools find a resource by its "
-                "return type, so give it a class or a NewType of its own"
-            )
-            raise DefinitionError(msg)
-        p = Provider(function, scope, kind, needs, yields, arguments, autouse=declared.autouse)
-        if scope == "call":
-            p.sent = {n: (parameter, hints.get(n, Any)) for n, parameter in others.items()}
-        if declared.key:
-            from snakepit._tools.keyedobjects import KeyedObjects  # noqa: PLC0415  few need it
-
-            make = functools.partial(self._enter_keyed, p)
-            p.keyed = KeyedObjects(name, declared, make, is_async=bool(shape.is_async))
-        self._providers.append(p)
-        return []
-
-    def _has_kind(self, kind: Any) -> bool:
-        return any(p.kind in (kind, unaliased(kind)) for p in self._providers)
+                name, declared = p.function.__name__, getattr(p.function, MARK)
+                make = functools.partial(self._enter_keyed, p)
+                p.keyed = KeyedObjects(name, declared, make, is_async=bool(shape.is_async))
+        self.strays = StrayResources(functions, names)
 
     def parameters(self) -> set[str]:
         """Names the adapter_args that @preload functions take."""

@@ -27,6 +27,7 @@ from snakepit._tools.callresources import CallNeeds
 from snakepit._tools.hints import has_factory
 from snakepit._tools.hooks import CLOSE, OPEN, RESTORE, Hook, signature_of
 from snakepit._tools.resources import Resources
+from snakepit._tools.shape import UnsafeToolError
 from snakepit._tools.tothread import to_thread
 
 if TYPE_CHECKING:
@@ -133,7 +134,7 @@ def make_tool(
     """
     needs = resources.needed(shape.hints)
     used = resources.used_by(needs)
-    sent = callresources.with_arguments_of(used, shape)
+    sent = callresources.with_arguments_of(d.name, used, shape)
     hints = sent.hints
     arguments = {name: h for name, h in hints.items() if name not in needs and name != "return"}
     resources.strays.check(d.name, shape.module, arguments)
@@ -145,6 +146,9 @@ def make_tool(
     s = reading.signature_of(d.name, sent) if known is None or used or d.batch else known
     _warn_of_hints(s)
     _check_fit(d, s, options, in_session=any(p.scope == "session" for p in used))
+    if d.batch and d.cache and any(p.scope == "call" for p in used):
+        msg = f"tool {d.name!r}: a batch with a cache can't have a call's resources"
+        raise UnsafeToolError(msg)
     of_call = None
     if any(p.is_per_call() for p in used):
         _check_batch_keys(d, {n for p in used if p.keyed for n in p.keyed.arguments} - options)
