@@ -18,6 +18,7 @@ import (
 	"github.com/snakepit-go/snakepit/host/client"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
+	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 // TestLargestClusterKeepsItsSessionsThroughFailovers logs the figures that docs/performance.md has of 13 nodes.
@@ -47,7 +48,13 @@ func TestLargestClusterKeepsItsSessionsThroughFailovers(t *testing.T) {
 		for i := range size * sessionsEach {
 			calling.Go(func() {
 				var got string
-				err := clients[nodes[(i+round)%len(nodes)]].Call(t.Context(), "add", nil, &got, snakepit.Session(fmt.Sprint("s", i)))
+				call := func() error {
+					return clients[nodes[(i+round)%len(nodes)]].Call(t.Context(), "add", nil, &got, snakepit.Session(fmt.Sprint("s", i)))
+				}
+				err := call()
+				if errdefs.ReasonOf(err) == errdefs.HostUnreachable { // Its node hadn't yet seen the connection to the killed one end.
+					err = call()
+				}
 				if err != nil || !strings.HasPrefix(got, fmt.Sprint(round, " of")) {
 					t.Errorf("call %d of session %d: %q, %v", round, i, got, err)
 				}
