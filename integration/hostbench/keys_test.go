@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/snakepit-go/snakepit"
+	"github.com/snakepit-go/snakepit/host/embed"
 	"github.com/snakepit-go/snakepit/integration/program"
 )
 
@@ -60,6 +61,34 @@ func BenchmarkKeysThatAreAllDifferent(b *testing.B) {
 	own, workers := h.resident()
 	b.ReportMetric(float64(own)/float64(ownBefore), "keys-host-memory")
 	b.ReportMetric(float64(workers)/float64(workersBefore), "keys-workers-memory")
+}
+
+// BenchmarkKeysAndCallsWithTrivialResources times one caller of an embedded host, where a resource's share of a call is largest.
+func BenchmarkKeysAndCallsWithTrivialResources(b *testing.B) {
+	sp, err := embed.Start(b.Context(), embed.Config{Adapter: "testdata/trivial.py", Workers: 1, Set: []string{"python=" + program.Python(b)}})
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { _ = sp.Close() })
+	in := map[string]any{"tenant": "acme"}
+	timeOf := func(tool string) float64 {
+		began := time.Now()
+		for range 200 {
+			if err := sp.Call(b.Context(), tool, in, nil); err != nil {
+				b.Fatal(err)
+			}
+		}
+		return time.Since(began).Seconds()
+	}
+	ratios := map[string][]float64{}
+	for range program.Shrunk(200) {
+		for _, tool := range []string{"call", "key"} {
+			ratios[tool] = append(ratios[tool], timeOf(tool)/timeOf("plain"))
+		}
+	}
+	for tool, all := range ratios {
+		b.ReportMetric(program.Median(all), "keys-trivial-"+tool)
+	}
 }
 
 // zipfTenants draws from 40 tenants, of which the nth is called in proportion to 1/n.

@@ -132,6 +132,8 @@ func keyTable() table {
 		row{"keys-rate/ray", "calls a second, to Ray Serve's multiplexing", ""},
 		row{"keys-host-memory", "the host's memory after 20,000 different keys, to that after 10,000", ""},
 		row{"keys-workers-memory", "the same for the workers", ""},
+		row{"keys-trivial-key", "time of a small call with a trivial resource for its key, to one without", ""},
+		row{"keys-trivial-call", "the same with a trivial resource for the call", ""},
 	)
 }
 
