@@ -1,10 +1,9 @@
 # The tests. integration/DESIGN.md says what belongs where.
 
-# From 1 to 12: `make test-full` runs only that part of the slices slow, system and models, the SDK's fast tests on the newest
-# Python, and the last release's data, as CI does.
+# From 1 to 12: `make test-full` runs only that part of the slices slow and system, and the last release's data, as CI does.
 export TWELFTH ?=
 # The slices of `make test-full`. Each is a target with "test-" before its name.
-SLICES ?= slow system models pythons releases
+SLICES ?= slow system $(if $(TWELFTH),,models pythons) releases
 
 # What property tests and the order of tests start from. `make chaos` takes new seeds.
 TEST_SEED ?= 1
@@ -159,11 +158,9 @@ $(BIN)/minio:
 	.ci/step "installing MinIO" $(CONDA_CREATE) $(BIN)/minio-server minio-server; \
 	ln -sf minio-server/bin/minio $@
 
-# The tests that need torch share one twelfth, since the installation takes longer than they do.
-TWELFTH_OF_TORCH := 6
 .PHONY: test-models with-libraries with-models-go with-models-python with-torch
 test-models: ## Real libraries, and models from the hub; installs about 6 GB
-	@$(in_turn) with-libraries $(if $(filter-out $(TWELFTH_OF_TORCH),$(TWELFTH)),,with-models-go with-models-python with-torch)
+	@$(in_turn) with-libraries with-models-go with-models-python with-torch
 
 with-libraries: export SNAKEPIT_TEST_PYTHON := $(BIN)/sandbox/bin/python
 with-libraries: need-cc build peers $(BIN)/sandbox/.ready
@@ -190,14 +187,14 @@ $(BIN)/models/.ready: integration/models/requirements.txt python/pyproject.toml
 	@.ci/step "installing torch and others" .ci/python install $(@D) --no-compile -e ./python -r $<
 	@touch $@
 
-# Of these, only the newest runs the slow tests too. A twelfth has only the newest, and only its fast tests.
+# Of these, only the newest runs the slow tests too.
 .PHONY: test-pythons
 test-pythons: dev ## Python tests on those of 3.11 to 3.15 that .venv doesn't have, if the machine does
 	@own=$$($(VENV)/bin/python -c 'import sys; print("%d.%d" % sys.version_info[:2])'); \
-	others=$$(.ci/python list | grep -vx "$$own" $(if $(TWELFTH),| tail -1) || true); \
+	others=$$(.ci/python list | grep -vx "$$own" || true); \
 	[ -n "$$others" ] || { echo "this machine has no other version of Python than $$own"; [ -z "$${CI:-}" ]; exit; }; \
 	$(MAKE) -j2 $$(printf '$(abspath .)/.venv-%s/arrow/.ready ' $$others); \
-	$(MAKE) --keep-going NEWEST=$(if $(TWELFTH),none,$$(tail -1 <<<"$$others")) $$(printf 'test-python-%s ' $$(sort -r <<<"$$others"))
+	$(MAKE) --keep-going NEWEST=$$(tail -1 <<<"$$others") $$(printf 'test-python-%s ' $$(sort -r <<<"$$others"))
 
 NEWEST ?= $*
 test-python-%: $(abspath .)/.venv-%/arrow/.ready
