@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // machine makes synthetic rounds.
@@ -46,7 +44,6 @@ func (m machine) check(t *testing.T, seed uint64, slower float64) string {
 }
 
 func TestVerdictsOfAThousandSeededChecks(t *testing.T) {
-	slow.LeanBuild(t) // With the race detector, its arithmetic takes minutes.
 	t.Parallel()
 	const pass, slower, noisy = "", "slower than the last release: a small call, embedded", "too noisy"
 	quiet, shared, wild := machine{0.04, 0.02}, machine{0.08, 0.05}, machine{0.5, 0.2}
