@@ -1,7 +1,6 @@
 package cluster_test
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,51 +9,11 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/snakepit-go/snakepit/cluster"
 	"github.com/snakepit-go/snakepit/internal/driver"
+	"github.com/snakepit-go/snakepit/internal/testdisk"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
-
-// smallDisk mounts one of a size, such as "size=1m".
-func smallDisk(t *testing.T, options string) string {
-	t.Helper()
-	dir := t.TempDir()
-	if err := unix.Mount("none", dir, "tmpfs", 0, options); err != nil {
-		t.Skipf("a small disk can't be mounted here, which takes root's rights: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := unix.Unmount(dir, 0); err != nil {
-			t.Error(err)
-		}
-	})
-	return dir
-}
-
-func remount(t *testing.T, dir string, flags uintptr, options string) {
-	t.Helper()
-	if err := unix.Mount("none", dir, "tmpfs", unix.MS_REMOUNT|flags, options); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// fillUp takes all the room that is left, and gives the file that has it.
-func fillUp(t *testing.T, dir string) string {
-	t.Helper()
-	f, err := os.Create(filepath.Join(dir, "filler"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	for err == nil {
-		_, err = f.Write(make([]byte, 4096))
-	}
-	if !errors.Is(err, unix.ENOSPC) {
-		t.Fatal(err)
-	}
-	return f.Name()
-}
 
 // openUntilFull opens sessions, many at a time, until the node refuses them, and gives how
 // many it took.
@@ -82,14 +41,14 @@ func openUntilFull(t *testing.T, n *cluster.Node) int {
 
 func TestFullDiskRefusesNewSessionsAndNothingElse(t *testing.T) {
 	t.Parallel()
-	dir := smallDisk(t, "size=16m")
+	dir := testdisk.New(t, "16m")
 	told := make(chan error, 2)
 	n, err := cluster.Open(t.Context(), cluster.Config{Dir: dir, OnDisk: func(trouble error) { told <- trouble }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	mustOpen(t, n, "kept")
-	filler := fillUp(t, dir)
+	filler := testdisk.FillUp(t, dir)
 	taken := openUntilFull(t, n)
 	wantReason(t, <-told, errdefs.DiskFull)
 	wantReason(t, n.DiskTrouble(), errdefs.DiskFull)
@@ -129,12 +88,12 @@ func TestDiskThatIsFullAtTheStartIsToldSo(t *testing.T) {
 		if pages > 12 { // The steps after the making of raft.tail.
 			size += 512
 		}
-		dir := smallDisk(t, fmt.Sprintf("size=%dk", size))
+		dir := testdisk.New(t, fmt.Sprintf("%dk", size))
 		n, err := cluster.Open(t.Context(), cluster.Config{Dir: filepath.Join(dir, "registry")})
 		if err != nil {
 			wantReason(t, err, errdefs.DiskFull)
 			full++
-			remount(t, dir, 0, "size=16m")
+			testdisk.Resize(t, dir, "16m")
 			n = open(t, filepath.Join(dir, "registry"))
 		}
 		if err := n.Close(); err != nil {
@@ -148,9 +107,9 @@ func TestDiskThatIsFullAtTheStartIsToldSo(t *testing.T) {
 
 func TestDirectoryThatCannotBeWrittenIsToldSo(t *testing.T) {
 	t.Parallel()
-	dir := smallDisk(t, "size=1m")
+	dir := testdisk.New(t, "1m")
 	closed(t, open(t, dir))
-	remount(t, dir, unix.MS_RDONLY, "")
+	testdisk.MakeReadOnly(t, dir)
 	_, err := cluster.Open(t.Context(), cluster.Config{Dir: dir})
 	wantReason(t, err, errdefs.InvalidConfig)
 	_, err = cluster.Open(t.Context(), cluster.Config{Dir: filepath.Join(dir, "sub")})

@@ -7,50 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/snakepit-go/snakepit/internal/boltfile"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/ledger"
 	"github.com/snakepit-go/snakepit/internal/slow"
+	"github.com/snakepit-go/snakepit/internal/testdisk"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
-
-// smallDisk mounts a disk of 256 KiB.
-func smallDisk(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size=256k"); err != nil {
-		t.Skipf("a small disk needs the right to mount one: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
-	})
-	return dir
-}
-
-// fillUp takes all the room that is left.
-func fillUp(t *testing.T, dir string) string {
-	t.Helper()
-	f, err := os.Create(filepath.Join(dir, "filler"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	for err == nil {
-		_, err = f.Write(make([]byte, 4096))
-	}
-	if !errors.Is(err, unix.ENOSPC) {
-		t.Fatal(err)
-	}
-	return f.Name()
-}
 
 // TestWorkersStartWhileTheLedgerCannotBeWritten: the shim knows them, and the ledger is told when
 // there's room.
@@ -58,9 +24,9 @@ func TestWorkersStartWhileTheLedgerCannotBeWritten(t *testing.T) {
 	slow.System(t)
 	t.Parallel()
 	h := newTestHost(t, countingCommand(t))
-	h.Data = smallDisk(t)
+	h.Data = testdisk.New(t, "256k")
 	l, _ := h.comeBack(t)
-	filler := fillUp(t, h.Data)
+	filler := testdisk.FillUp(t, h.Data)
 	kept := fillLedger(t, l.cfg.Ledger)
 	w, err := l.Launch(t.Context(), h.spec("default-1"), toolless{})
 	if err != nil {
@@ -173,10 +139,8 @@ func TestLedgerThatFailsDuringAStartLeavesNoProcess(t *testing.T) {
 func TestReadOnlyDataDirectoryIsExplained(t *testing.T) {
 	t.Parallel()
 	h := newTestHost(t, driver.Command{})
-	h.Data = smallDisk(t)
-	if err := unix.Mount("", h.Data, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""); err != nil {
-		t.Fatal(err)
-	}
+	h.Data = testdisk.New(t, "256k")
+	testdisk.MakeReadOnly(t, h.Data)
 	if _, _, err := h.launcher(nil); errdefs.ReasonOf(err) != errdefs.InvalidConfig {
 		t.Errorf("%v, want invalid_config", err)
 	}
@@ -188,12 +152,12 @@ func TestSurvivorsWaitForRoomOnTheDisk(t *testing.T) {
 	slow.System(t)
 	t.Parallel()
 	h, before := survivorOf(t)
-	h.Data = smallDisk(t)
+	h.Data = testdisk.New(t, "256k")
 	l, records, err := h.launcher(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	filler := fillUp(t, h.Data)
+	filler := testdisk.FillUp(t, h.Data)
 	kept := fillLedger(t, records)
 	if err := l.Recover(t.Context()); errdefs.ReasonOf(err) != errdefs.DiskFull {
 		t.Errorf("Recover on a full disk: %v, want disk_full", err)

@@ -12,16 +12,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/snakepit-go/snakepit/internal/boltfile"
+	"github.com/snakepit-go/snakepit/internal/testdisk"
 )
 
 // onSmallDisk opens a file on a disk of 4 MiB, with a reserve of 512 KiB.
 func onSmallDisk(t *testing.T) (*bolt.DB, *os.File, *boltfile.Reserve) {
 	t.Helper()
-	dir := t.TempDir()
-	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size=4m"); err != nil {
-		t.Skipf("a small disk needs the right to mount one: %v", err)
-	}
-	t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
+	dir := testdisk.New(t, "4m")
 	var file *os.File
 	db, err := bolt.Open(filepath.Join(dir, "a.db"), 0o600, &bolt.Options{OpenFile: func(path string, flag int, mode fs.FileMode) (f *os.File, err error) {
 		file, err = os.OpenFile(path, flag, mode)

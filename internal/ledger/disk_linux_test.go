@@ -11,15 +11,16 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/snakepit-go/snakepit/internal/ledger"
+	"github.com/snakepit-go/snakepit/internal/testdisk"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
 func TestFullDiskIsAnErrorAndNothingMore(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(disk(t), "ledger.db")
+	path := filepath.Join(testdisk.New(t, "256k"), "ledger.db")
 	l := open(t, path)
 	must(t, l.Intend(intent("before")))
-	filler := fillUp(t, filepath.Dir(path))
+	filler := testdisk.FillUp(t, filepath.Dir(path))
 
 	kept, full := 1, 0
 	for i := range 2000 {
@@ -49,20 +50,20 @@ func TestFullDiskIsAnErrorAndNothingMore(t *testing.T) {
 
 func TestFullDiskAtTheStartIsExplained(t *testing.T) {
 	t.Parallel()
-	dir := disk(t)
-	fillUp(t, dir)
+	dir := testdisk.New(t, "256k")
+	testdisk.FillUp(t, dir)
 	_, err := ledger.Open(filepath.Join(dir, "ledger.db"), ledger.Options{})
 	refused(t, err, errdefs.DiskFull)
 }
 
 func TestReadOnlyDiskIsExplained(t *testing.T) {
 	t.Parallel()
-	dir := disk(t)
+	dir := testdisk.New(t, "256k")
 	path := filepath.Join(dir, "ledger.db")
 	l := open(t, path)
 	must(t, l.Intend(intent("ml-1")))
 	must(t, l.Close())
-	must(t, unix.Mount("", dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""))
+	testdisk.MakeReadOnly(t, dir)
 	_, err := ledger.Open(path, ledger.Options{})
 	refused(t, err, errdefs.InvalidConfig)
 	records, err := ledger.Read(path)
@@ -85,34 +86,4 @@ func TestFolderOfAnotherUserIsExplained(t *testing.T) {
 		done <- err
 	}()
 	refused(t, <-done, errdefs.InvalidConfig)
-}
-
-// disk mounts a disk of 256 KiB.
-func disk(t *testing.T) string {
-	t.Helper()
-	dir := t.TempDir()
-	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size=256k"); err != nil {
-		t.Skipf("a small disk needs the right to mount one: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
-	})
-	return dir
-}
-
-// fillUp takes all the room that is left.
-func fillUp(t *testing.T, dir string) string {
-	t.Helper()
-	f, err := os.Create(filepath.Join(dir, "filler"))
-	must(t, err)
-	defer f.Close()
-	for err == nil {
-		_, err = f.Write(make([]byte, 4096))
-	}
-	if !errors.Is(err, unix.ENOSPC) {
-		t.Fatal(err)
-	}
-	return f.Name()
 }

@@ -10,11 +10,10 @@ import (
 	"sync"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/snakepit-go/snakepit/internal/files"
 	"github.com/snakepit-go/snakepit/internal/shim"
 	"github.com/snakepit-go/snakepit/internal/slow"
+	"github.com/snakepit-go/snakepit/internal/testdisk"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -104,18 +103,16 @@ func TestTornNameOfAnInstanceIsReplaced(t *testing.T) {
 
 func TestDiskOfADataDirectoryThatTakesNothingIsExplained(t *testing.T) {
 	base := filepath.Join(runtimeDir(t), "snakepit")
-	full := smallDisk(t)
+	full := testdisk.New(t, "256k")
 	for i := 0; ; i++ {
 		if err := os.WriteFile(filepath.Join(full, fmt.Sprint(i)), make([]byte, 4096), 0o600); err != nil {
 			break
 		}
 	}
-	readOnly := smallDisk(t)
+	readOnly := testdisk.New(t, "256k")
 	d := mustOpen(t, readOnly)
 	mustClose(t, d)
-	if err := unix.Mount("", readOnly, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""); err != nil {
-		t.Fatal(err)
-	}
+	testdisk.MakeReadOnly(t, readOnly)
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -136,7 +133,7 @@ func TestDiskOfADataDirectoryThatTakesNothingIsExplained(t *testing.T) {
 }
 
 func TestFullDiskOfTheRunFolderLeavesNothing(t *testing.T) {
-	small := smallDisk(t)
+	small := testdisk.New(t, "256k")
 	t.Setenv("XDG_RUNTIME_DIR", small)
 	mustClose(t, mustOpen(t, t.TempDir()))
 	for i := 0; ; i++ {
@@ -169,25 +166,6 @@ func wantFolders(t *testing.T, base string, want int) {
 	if len(folders) != want {
 		t.Errorf("folders %v are left, want %d", folders, want)
 	}
-}
-
-// smallDisk mounts a disk of 256 KiB.
-func smallDisk(t *testing.T) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("/tmp", "sp") //nolint:usetesting // t.TempDir is too long for a socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size=256k,mode=0700"); err != nil {
-		_ = os.Remove(dir)
-		t.Skipf("a small disk needs the right to mount one: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := errors.Join(unix.Unmount(dir, unix.MNT_DETACH), os.Remove(dir)); err != nil {
-			t.Error(err)
-		}
-	})
-	return dir
 }
 
 // TestHostsThatComeAndGoLeaveEachOthersFoldersAlone: each start sweeps what crashed
