@@ -45,7 +45,7 @@ func (r *claimRegistry) leads() bool { return r.node.raft.State() == raft.Leader
 func (r *claimRegistry) propose(c *snakepitv1.WriteClaims) (*snakepitv1.ClaimRefusals, error) {
 	n := r.node
 	command := &snakepitv1.RegistryCommand{Command: &snakepitv1.RegistryCommand_WriteClaims{WriteClaims: c}}
-	if err := firstOf(n.checkRules(command), n.checkRoom(command)); err != nil {
+	if err := n.checkRules(command); err != nil {
 		return nil, err
 	}
 	o, err := n.proposer.do(context.Background(), command)

@@ -61,7 +61,7 @@ func TestFullDiskRefusesNewSessionsAndNothingElse(t *testing.T) {
 			t.Fatalf("new home %d of an open session: %v", i, err)
 		}
 	}
-	if err := n.CloseSession(t.Context(), "s0-0", false); err != nil {
+	if err := n.CloseSession(t.Context(), "kept", false); err != nil {
 		t.Errorf("a session can't be closed: %v", err)
 	}
 	if err := os.Remove(filler); err != nil {

@@ -76,6 +76,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.machine = fsm.New(cfg.MaxRules, n.fail)
 	overridden := n.machine.WatchOverrides()
 	n.proposer = newProposer(n.apply, n.ended)
+	n.proposer.admit = n.checkRoom
 	n.proposer.hold = n.timing.scale(holdWait)
 	n.groups.pause = n.pauseRaft
 	if n.disk, err = n.openDisk(); err != nil {

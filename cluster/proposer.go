@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -28,7 +29,10 @@ const (
 type proposer struct {
 	// apply proposes an entry and blocks until it's applied, or can't be. It gives the
 	// entry's index.
-	apply  func(data []byte) ([]fsm.Outcome, uint64, error)
+	apply func(data []byte) ([]fsm.Outcome, uint64, error)
+	// admit may refuse a command. It's asked when the command comes, and again before the command goes into an entry,
+	// since the entries before it may have filled the disk.
+	admit  func(*snakepitv1.RegistryCommand) error
 	origin string
 	ended  func() error  // why nothing is proposed any more
 	hold   time.Duration // how long a write may wait for a leader
@@ -64,6 +68,7 @@ type answer struct {
 func newProposer(apply func([]byte) ([]fsm.Outcome, uint64, error), ended func() error) *proposer {
 	return &proposer{
 		apply: apply, origin: newUUID(), ended: ended, hold: holdWait, next: 1,
+		admit:   func(*snakepitv1.RegistryCommand) error { return nil },
 		waiting: make(chan *proposal, fsm.MaxCommands), stopped: make(chan struct{}),
 	}
 }
@@ -71,6 +76,9 @@ func newProposer(apply func([]byte) ([]fsm.Outcome, uint64, error), ended func()
 // propose has a command run, and blocks until the command has run, or ctx ends. When ctx ends, the
 // error says whether the command may still be run.
 func (p *proposer) propose(ctx context.Context, c *snakepitv1.RegistryCommand) (fsm.Outcome, error) {
+	if err := p.admit(c); err != nil {
+		return fsm.Outcome{}, err
+	}
 	mine := &proposal{
 		command: c,
 		subject: fsm.Subject(c),
@@ -141,7 +149,7 @@ func (p *proposer) run(ending <-chan struct{}) {
 			return
 		default:
 		}
-		batch := p.collect(ending)
+		batch := slices.DeleteFunc(p.collect(ending), p.refuses)
 		if len(batch) > 0 {
 			p.commit(batch, ending)
 		}
@@ -213,6 +221,15 @@ func (p *proposer) nextBatch() []*proposal {
 	}
 	p.held = rest
 	return batch
+}
+
+// refuses answers a command that admit no longer accepts, and reports whether it did.
+func (p *proposer) refuses(m *proposal) bool {
+	err := p.admit(m.command)
+	if err != nil {
+		m.answer <- answer{err: err}
+	}
+	return err != nil
 }
 
 // commit gets one entry applied and answers its callers.

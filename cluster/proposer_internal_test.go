@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -16,6 +17,8 @@ import (
 	"github.com/snakepit-go/snakepit/internal/fsm"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+
+	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 // stand is a proposer over a machine, in place of Raft.
@@ -94,6 +97,24 @@ func (s *stand) many(n int, id func(i int) string) []error {
 		all = append(all, <-errs)
 	}
 	return all
+}
+
+func TestCommandThatWaitsWhileTheDiskFillsUpIsRefused(t *testing.T) {
+	t.Parallel()
+	inStand(t, func(s *stand) {
+		full := errors.New("the disk is full")
+		s.takes = time.Millisecond
+		s.admit = func(*snakepitv1.RegistryCommand) error {
+			if s.applied.Load() > 0 {
+				return full
+			}
+			return nil
+		}
+		errs := s.many(20, func(i int) string { return fmt.Sprint(i) })
+		if refused := len(errs) - len(slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, full) })); refused != 19 {
+			s.Errorf("%d commands are refused, want all but the first; the entries have %v", refused, s.sizes)
+		}
+	})
 }
 
 func TestCommandsThatComeTogetherShareAnEntry(t *testing.T) {

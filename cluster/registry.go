@@ -156,7 +156,7 @@ func (n *Node) propose(ctx context.Context, c *snakepitv1.RegistryCommand) (fsm.
 	if err := n.check(ctx); err != nil {
 		return fsm.Outcome{}, err
 	}
-	if err := firstOf(n.checkRules(c), n.checkRoom(c)); err != nil {
+	if err := n.checkRules(c); err != nil {
 		return fsm.Outcome{}, err
 	}
 	o, err := n.proposer.propose(ctx, c)

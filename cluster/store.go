@@ -21,6 +21,9 @@ const (
 	// without which sessions couldn't go on, such as a new home after a worker's death. The
 	// log takes up to twice as much of the disk in advance.
 	logRoom = 2 << 20
+	// rewrites is how many times the size of the largest entry is reserved on top of logRoom. bbolt keeps up to four
+	// entries in its last leaf, however large they are, and each of the next four appends may copy that leaf to new pages.
+	rewrites = 4 * 4
 	// diskRetry is the pause before a write is tried again that the disk refused.
 	diskRetry = 200 * time.Millisecond
 )
@@ -58,6 +61,7 @@ type store struct {
 
 // StoreLogs implements [raft.LogStore].
 func (s *store) StoreLogs(logs []*raft.Log) error {
+	s.widenRoom(logs)
 	write := func() error { return s.tail.appendToBolt(logs) }
 	if s.raft.Load() != nil && s.hasTail() && s.health.trouble() == nil {
 		write = func() error { return s.tail.append(logs) }

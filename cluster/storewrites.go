@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/snakepit-go/snakepit/internal/boltfile"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
@@ -82,6 +84,15 @@ func (s *store) settle() error {
 	err := s.guarded(func() error { return boltfile.Settle(s.file) })
 	s.unsettled = err != nil
 	return err
+}
+
+// widenRoom makes the reserve large enough for the appends that will follow these entries.
+func (s *store) widenRoom(logs []*raft.Log) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range logs {
+		s.room.Widen(logRoom + rewrites*int64(len(l.Data)))
+	}
 }
 
 // keepRoom fills up the reserve for the log. s.mu is held.

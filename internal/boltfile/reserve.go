@@ -19,6 +19,9 @@ type Reserve struct {
 // called.
 func NewReserve(file *os.File, room int64) *Reserve { return &Reserve{file: file, room: room} }
 
+// Widen raises the reserve to room bytes if it's smaller. The next Keep asks the disk for them.
+func (r *Reserve) Widen(room int64) { r.room = max(r.room, room) }
+
 // Keep makes sure that bbolt can write the reserve's room without another block of the disk. It
 // asks the disk for twice the room, and only when less than the room is left, so most calls read
 // two pages and write nothing. Its errors are the operating system's: the file is as good as
