@@ -1,9 +1,16 @@
 # The tests. integration/DESIGN.md says what belongs where.
 
-# From 1 to 12: `make test-full` runs only that part of the slices slow and system, and the last release's data, as CI does.
+# From 1 to 12: `make test-full` runs only that part of the slices slow, system and models, the SDK's fast tests on the newest
+# Python, and the last release's data, as CI does.
 export TWELFTH ?=
 # The slices of `make test-full`. Each is a target with "test-" before its name.
-SLICES ?= slow system $(if $(TWELFTH),,models pythons) releases
+SLICES ?= slow system models pythons releases
+
+# The commit with which `make check` compares the working tree. If it's empty, the check covers the uncommitted changes,
+# or else the last commit.
+BASE ?=
+# Not empty: `make test` runs Go's tests with the race detector, as CI does. `make test-full` always does.
+RACE ?=
 
 # What property tests and the order of tests start from. `make chaos` takes new seeds.
 TEST_SEED ?= 1
@@ -35,6 +42,9 @@ SNAKEPIT_TEST_SHRINK ?=
 TESTRUN = RAPID_SEED=$(TEST_SEED) GORACE=atexit_sleep_ms=0 go run ./integration/internal/testrun
 # The linter runs vet.
 GO_FLAGS := -vet=off -timeout 60m
+# SQLite is C that was translated to Go. It keeps its data outside Go's heap, where the detector finds no race.
+WITH_RACE := -race -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc/...=-race=false
+IF_RACE = $(if $(RACE),$(WITH_RACE))
 # -short leaves out the tests that call package slow. With it, rapid tries a fifth of these cases and half of these steps.
 QUICK = RAPID_CHECKS=150 RAPID_STEPS=60 $(TESTRUN) go $@ $(GO_FLAGS) -short
 # Most black-box tests wait for other processes, so more run at once than there are cores.
@@ -56,26 +66,36 @@ sdk_tests = trap 'exit 130' INT; cd python; $(1)/bin/python --version; status=0;
   exit $$status
 
 .PHONY: check
-check: lint test-fast ## What must pass before a commit: lint, and the fast tests that a change can affect
+check: need-go ## What must pass before a commit: the linters and the fast tests, for the packages and modules that have changed
+	@$(MAKE) tools-go $(VENV)/.lint node-clients tools-proto
+	@$(MAKE) -j3 --keep-going check-go check-python lint-changed test-arch lint-python lint-proto lint-js
 
 .PHONY: test
-test: need-go need-cc ## The tests for everybody, with their own set-up
-	@MAKE='$(MAKE)' .ci/steps $@ prepare test-arch test-go test-python test-integration
+test: need-go ## The tests for everybody, with their own set-up; RACE=1 adds the race detector
+	@MAKE='$(MAKE)' .ci/steps $@ prepare test-arch test-tools test-go test-python test-integration
 
 .PHONY: test-full
 test-full: need-go need-cc ## All other tests; SLICES="slow system models pythons releases" picks some
 	@MAKE='$(MAKE)' .ci/steps $@ prepare $(addprefix test-,$(SLICES))
 
-# The slowest package starts first, so that the others run beside it.
-.PHONY: test-fast
-test-fast: need-go dev $(VENV)/.tested
-	@$(TESTRUN) go $@ $(GO_FLAGS) -short ./host/assembly ./...
+## The parts of `make check`
 
-# Go repeats the tests that a change to its own files can affect. Python's are repeated unless only Go
-# files have changed. What a change to the SDK does to Go's tests shows in `make test`, which repeats all.
-$(VENV)/.tested: $(VENV)/arrow/.ready $(wildcard $(shell git ls-files --cached --others --exclude-standard -- ':!*.go' 2>/dev/null))
-	@$(call sdk_tests,$(VENV),test-fast,not arrow and not slow)
-	@touch $@
+.PHONY: check-go check-python lint-changed
+# The build shows whether the packages that import a changed one still compile.
+check-go:
+	@packages=$$($(TESTRUN) changed go $(BASE)); [ -n "$$packages" ] || exit 0; \
+	go build ./...; \
+	packages=$$(go list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $$packages); \
+	[ -z "$$packages" ] || $(QUICK) $$packages
+
+# pytest's status 5 means that these files have only slow tests.
+check-python:
+	@files=$$($(TESTRUN) changed python $(BASE)); [ -n "$$files" ] || exit 0; \
+	cd python; $(call pytest,$(VENV),$@,$(IN_PARALLEL) -m 'not arrow and not slow' $${files//python\//}) || [ $$? = 5 ]
+
+lint-changed:
+	@packages=$$($(TESTRUN) changed go $(BASE)); [ -z "$$packages" ] || .ci/lint-go $$packages
+	@go mod tidy -diff
 
 ## The steps of `make test`
 
@@ -83,28 +103,31 @@ $(VENV)/.tested: $(VENV)/arrow/.ready $(wildcard $(shell git ls-files --cached -
 prepare: ## Build the program, and make the Python environment that the tests need
 	@$(MAKE) -j2 build $(VENV)/arrow/.ready
 
-# These share no memory, and would take minutes with the race detector.
-.PHONY: test-arch
+# The tests of these two steps share no memory, and would take minutes with the race detector.
+.PHONY: test-arch test-tools
 test-arch: need-go ## The rules about the code's shape
 	@echo "checking the rules about the code's shape"
 	@$(QUICK) -count=1 ./integration/arch
 
+test-tools: need-go ## The tests of the benchmark's statistics, and of the program that runs the tests
+	@$(QUICK) -count=1 -tags integration ./integration/bench ./integration/internal/testrun
+
 # Some packages mostly wait for Python, so more run at once than there are cores.
 .PHONY: test-go
-test-go: need-go need-cc dev ## The Go tests beside the code, with the race detector
-	@echo "compiling and running Go's tests, with the race detector"
+test-go: need-go $(if $(RACE),need-cc) dev ## The Go tests beside the code
+	@echo "compiling and running Go's tests$(if $(RACE), with the race detector)"
 	@packages=$$(go list -e ./... | grep -v /integration); \
-	$(QUICK) -race -count=1 -p 3 -shuffle=$(TEST_SEED) $$packages
+	$(QUICK) $(IF_RACE) -count=1 -p 3 -shuffle=$(TEST_SEED) $$packages
 
 .PHONY: test-python
 test-python: $(VENV)/arrow/.ready ## The tests of the Python SDK
 	@$(call sdk_tests,$(VENV),$@,not arrow and not slow)
 
 .PHONY: test-integration
-test-integration: need-cc build dev ## The promises and other black-box tests: the built program, with real workers
+test-integration: $(if $(RACE),need-cc) build dev ## The promises and other black-box tests: the built program, with real workers
 	@echo "running the built program with real workers, and the README's promises"
-	@packages=$$(go list -e -tags integration ./integration/... | grep -v -e /arch$$ -e /releases$$ -e /models$$); \
-	$(QUICK) $(BLACK_BOX) -race $$packages
+	@packages=$$(go list -e -tags integration ./integration/... | grep -v -e /arch$$ -e /bench$$ -e /testrun$$ -e /releases$$ -e /models$$); \
+	$(QUICK) $(BLACK_BOX) $(IF_RACE) $$packages
 
 ## The slices of `make test-full`
 
@@ -116,7 +139,7 @@ test-slow: ## The slow tests that need no set-up of their own
 	@$(in_turn) slow-go slow-lean slow-python slow-installers
 
 slow-go: need-cc build dev python-clients apidiff $(BIN)/rclone $(BIN)/minio movable-python
-	@$(call marked,test-slow,Test) -race
+	@$(call marked,test-slow,Test) $(WITH_RACE)
 
 slow-lean: need-go dev
 	@$(call marked,test-slow,LeanBuild) -tags snakepit_nomcp,snakepit_nootlp
@@ -132,7 +155,7 @@ slow-installers: dev python-clients
 
 .PHONY: test-system
 test-system: need-cc build $(VENV)/.lint system-packages python-clients tools-proto generators movable-python $(BIN)/containers/.ready $(if $(TWELFTH),,cross) ## The tests with root, a browser or containers; installs system packages
-	@$(call marked,$@,System) -race
+	@$(call marked,$@,System) $(WITH_RACE)
 
 # The tests make their stand-in for the image of Python from this one.
 CONDA_CREATE := micromamba create --quiet --yes --override-channels --channel conda-forge --prefix
@@ -158,13 +181,15 @@ $(BIN)/minio:
 	.ci/step "installing MinIO" $(CONDA_CREATE) $(BIN)/minio-server minio-server; \
 	ln -sf minio-server/bin/minio $@
 
+# The tests that need torch share one twelfth, since the installation takes longer than they do.
+TWELFTH_OF_TORCH := 6
 .PHONY: test-models with-libraries with-models-go with-models-python with-torch
 test-models: ## Real libraries, and models from the hub; installs about 6 GB
-	@$(in_turn) with-libraries with-models-go with-models-python with-torch
+	@$(in_turn) with-libraries $(if $(filter-out $(TWELFTH_OF_TORCH),$(TWELFTH)),,with-models-go with-models-python with-torch)
 
 with-libraries: export SNAKEPIT_TEST_PYTHON := $(BIN)/sandbox/bin/python
 with-libraries: need-cc build peers $(BIN)/sandbox/.ready
-	@$(call marked,test-models,Libraries) -race
+	@$(call marked,test-models,Libraries) $(WITH_RACE)
 
 with-models-go with-models-python measure-models: export SNAKEPIT_TEST_MODELS_PYTHON := $(BIN)/models/bin/python
 with-models-go: build $(BIN)/models/.ready
@@ -187,14 +212,14 @@ $(BIN)/models/.ready: integration/models/requirements.txt python/pyproject.toml
 	@.ci/step "installing torch and others" .ci/python install $(@D) --no-compile -e ./python -r $<
 	@touch $@
 
-# Of these, only the newest runs the slow tests too.
+# Of these, only the newest runs the slow tests too. A twelfth has only the newest, and only its fast tests.
 .PHONY: test-pythons
 test-pythons: dev ## Python tests on those of 3.11 to 3.15 that .venv doesn't have, if the machine does
 	@own=$$($(VENV)/bin/python -c 'import sys; print("%d.%d" % sys.version_info[:2])'); \
-	others=$$(.ci/python list | grep -vx "$$own" || true); \
+	others=$$(.ci/python list | grep -vx "$$own" $(if $(TWELFTH),| tail -1) || true); \
 	[ -n "$$others" ] || { echo "this machine has no other version of Python than $$own"; [ -z "$${CI:-}" ]; exit; }; \
 	$(MAKE) -j2 $$(printf '$(abspath .)/.venv-%s/arrow/.ready ' $$others); \
-	$(MAKE) --keep-going NEWEST=$$(tail -1 <<<"$$others") $$(printf 'test-python-%s ' $$(sort -r <<<"$$others"))
+	$(MAKE) --keep-going NEWEST=$(if $(TWELFTH),none,$$(tail -1 <<<"$$others")) $$(printf 'test-python-%s ' $$(sort -r <<<"$$others"))
 
 NEWEST ?= $*
 test-python-%: $(abspath .)/.venv-%/arrow/.ready

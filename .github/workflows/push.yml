@@ -45,4 +45,4 @@ jobs:
           go-version: "1.26"
       # Without user namespaces, the tests would skip that level of the sandbox.
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-      - run: make test
+      - run: make test RACE=1

@@ -2,6 +2,7 @@
 //
 //	testrun go STEP ARGUMENT…            go test with these arguments
 //	testrun marked STEP MARK ARGUMENT…   the same, for the tests that call slow.MARK; with TWELFTH from 1 to 12, for that part of them
+//	testrun changed go|python [BASE]     the packages, or the SDK's test files, that `make check` examines for a change
 //	testrun report FOLDER                the times, each skip, what failed, and the counts
 //
 // STEP is a target of make. If TEST_RESULTS names a folder, the results go there as STEP.json or STEP+MARK.json.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 )
 
 const (
@@ -36,10 +37,12 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		return runAll(ctx, args[1], args[2:], out)
 	case len(args) > 2 && args[0] == "marked":
 		return runMarked(ctx, args[1], args[2], args[3:], out)
+	case len(args) > 1 && args[0] == "changed":
+		return printChanged(ctx, args[1], strings.Join(args[2:], ""), out)
 	case len(args) == 2 && args[0] == "report":
 		return reportOn(args[1], isCI(os.Getenv("CI")) && os.Geteuid() == 0, out)
 	}
-	return errors.New("usage: testrun go STEP ARGUMENT… | testrun marked STEP MARK ARGUMENT… | testrun report FOLDER")
+	return errors.New("usage: testrun go STEP ARGUMENT… | testrun marked STEP MARK ARGUMENT… | testrun changed go|python [BASE] | testrun report FOLDER")
 }
 
 func isCI(value string) bool { return value != "" && value != "false" && value != "0" }
