@@ -1,40 +1,20 @@
 package plugin
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 	snakepitv1 "github.com/snakepit-go/snakepit/proto/snakepit/v1"
 )
 
 // outdatedSDK says how a worker's results differ from what the operator would expect; empty: they don't.
+// It concerns workers in other languages, since checkEdition refuses a Python SDK without declared results.
 func outdatedSDK(r *snakepitv1.DescribeResponse, settings driver.WorkerSettings) string {
-	const cure = "; for Python, install this version's SDK with `snakepit install-sdk`"
-	asked := settings.CheckResults && !settings.DefaultCheck || settings.ResultAliases
-	filters := !settings.WholeResults && isPythonWithRecords(r)
-	switch {
-	case !r.GetDeclaresResults() && (asked || filters):
-		return "the workers' SDK doesn't know declared results, so it's too old to filter: HTTP and MCP get all fields that a tool returns, " +
-			"and check_results and result_aliases have no effect" + cure
-	case r.GetDeclaresResults() && settings.WholeResults && !r.GetKnowsWholeResults() && isPythonWithRecords(r):
-		return "the workers' SDK is too old for filter_results=false: HTTP and MCP get only the declared fields" + cure
+	isAsked := settings.CheckResults && !settings.DefaultCheck || settings.ResultAliases
+	if r.GetDeclaresResults() || !isAsked {
+		return ""
 	}
-	return ""
-}
-
-// resultKnobs says which results a worker is told to refuse.
-type resultKnobs struct{ strict, check bool }
-
-// resultKnobs returns the pool's knobs. A running worker of version 1.1 keeps that version's defaults until its
-// reload, since its tools were written and tested with those.
-func (s *startup) resultKnobs(worker driver.Description) resultKnobs {
-	k := s.spec.Settings
-	if s.isSurvivor && strings.HasPrefix(worker.SDK, "1.1.") {
-		return resultKnobs{strict: k.StrictResults && !k.DefaultStrict, check: k.CheckResults && !k.DefaultCheck}
-	}
-	return resultKnobs{strict: k.StrictResults, check: k.CheckResults}
+	return "the workers' SDK doesn't know declared results, so it's too old to filter: HTTP and MCP get all fields that a tool returns, " +
+		"and check_results and result_aliases have no effect"
 }
 
 // edition is the edition of the Python SDK's rules that every new worker is told to follow.
@@ -59,11 +39,4 @@ func (s *startup) reportOutdatedSDK(text string) {
 		return
 	}
 	s.l.notify(s.logger, text)
-}
-
-// isPythonWithRecords reports whether a worker has a tool that may return more fields than it declares.
-func isPythonWithRecords(r *snakepitv1.DescribeResponse) bool {
-	return r.GetRuntime() == "cpython" && slices.ContainsFunc(r.GetTools(), func(t *snakepitv1.Tool) bool {
-		return strings.Contains(t.GetOutputSchema(), `"properties"`)
-	})
 }

@@ -108,7 +108,7 @@ func (s *startup) start(ctx context.Context, serve driver.ToolServer) (_ driver.
 		return nil, err
 	}
 	s.l.step("described")
-	conn, err := s.attach(ctx, d, s.resultKnobs(desc))
+	conn, err := s.attach(ctx, d)
 	if err != nil {
 		return nil, err
 	}
@@ -211,15 +211,15 @@ func (s *startup) describe(ctx context.Context, d dispensed) (driver.Description
 	return desc, nil
 }
 
-func (s *startup) attach(ctx context.Context, d dispensed, results resultKnobs) (*connection, error) {
+func (s *startup) attach(ctx context.Context, d dispensed) (*connection, error) {
 	r, err := d.worker.Attach(errdefs.AskForWhole(ctx), &snakepitv1.AttachRequest{
 		Host:        s.l.cfg.Host,
 		Incarnation: s.incarnation(),
 		Worker:      string(s.spec.Worker),
 		Settings: &snakepitv1.WorkerSettings{
-			StrictResults: results.strict,
+			StrictResults: s.spec.Settings.StrictResults,
 			ResultAliases: s.spec.Settings.ResultAliases,
-			CheckResults:  results.check,
+			CheckResults:  s.spec.Settings.CheckResults,
 			WholeResults:  s.spec.Settings.WholeResults,
 			TellsCallers:  true,
 			MaxPayload:    uint64(max(s.spec.Settings.MaxPayload, 0)),

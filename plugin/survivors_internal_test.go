@@ -100,7 +100,7 @@ func TestOldHostIsRefusedOnceAnotherIsAttached(t *testing.T) {
 	old := &Launcher{cfg: l.cfg}
 	old.cfg.Incarnation--
 	s := &startup{l: old, spec: h.spec("default-1"), proc: ours.proc}
-	_, err := s.attach(t.Context(), dispensed{conn: ours.conn, worker: snakepitv1.NewWorkerClient(ours.conn)}, resultKnobs{})
+	_, err := s.attach(t.Context(), dispensed{conn: ours.conn, worker: snakepitv1.NewWorkerClient(ours.conn)})
 	if errdefs.ReasonOf(err) != errdefs.Fenced {
 		t.Errorf("attach of an older host: %v, want fenced", err)
 	}

@@ -87,7 +87,7 @@ func workerSettings(p config.Pool) driver.WorkerSettings {
 	}
 	return driver.WorkerSettings{
 		StrictResults: k.StrictResults, ResultAliases: k.ResultAliases, CheckResults: k.CheckResults, WholeResults: !k.FilterResults,
-		DefaultStrict: p.Origin("strict_results").IsDefault(), DefaultCheck: p.Origin("check_results").IsDefault(),
+		DefaultCheck: p.Origin("check_results").IsDefault(),
 		MaxPayload: k.MaxPayload, Carrier: carrier, StopTimeout: k.StopTimeout,
 		SharedMemory: k.SharedMemory, SharedMemoryThreshold: k.SharedMemoryThreshold,
 		AdapterArgs: config.ArgumentsJSON(k.AdapterArgs), Edition: edition(p),

@@ -75,8 +75,8 @@ type WorkerSettings struct {
 	PerSession bool
 	// Sandbox is what a worker's code may do, as a JSON object (proto/SANDBOX.md); empty: it isn't confined.
 	Sandbox string
-	// DefaultStrict and DefaultCheck say that the operator hasn't chosen StrictResults or CheckResults.
-	DefaultStrict, DefaultCheck bool
+	// DefaultCheck says that the operator hasn't chosen CheckResults.
+	DefaultCheck bool
 	// WholeResults says that every result has all the fields that its tool returns.
 	WholeResults bool
 	// Edition is the edition of the Python SDK's rules that the operator has stated; zero: none. It's part of a worker's digest.
