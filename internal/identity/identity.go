@@ -20,7 +20,7 @@ const (
 	Local = ""
 	// Host is the caller of hooks.
 	Host = `{"kind":"host"}`
-	// Unknown stands for a caller that has come through a node which doesn't pass callers on.
+	// Unknown stands for a caller that the host can't identify, such as one at a socket whose user the system doesn't tell.
 	Unknown = `{"kind":"unknown"}`
 )
 

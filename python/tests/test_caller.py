@@ -35,11 +35,9 @@ def test_a_batch_has_a_caller_for_each_item_and_no_single_one():
             tools.call("who", single=True)
 
 
-@pytest.mark.parametrize("identity", ["", '{"kind":"unknown"}'])
-def test_a_caller_behind_an_older_host_is_not_taken_for_local(monkeypatch, identity):
-    monkeypatch.setattr(caller.attachment, "host_tells_callers", False)
-    with pytest.raises(errors.UnimplementedError, match="older host"):
-        caller.caller_of(identity)
+def test_an_unknown_caller_is_not_taken_for_local():
+    with pytest.raises(errors.UnimplementedError, match="isn't known"):
+        caller.caller_of('{"kind":"unknown"}')
 
 
 def test_a_cached_batch_that_reads_its_callers_is_not_shared():

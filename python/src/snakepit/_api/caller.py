@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from typing import Any, Final
+from typing import Any
 
 import msgspec
 
@@ -38,25 +38,17 @@ class Caller(msgspec.Struct, frozen=True):
         return f"{self.kind}:{self.name}" if self.name else self.kind
 
 
-class _Attachment:
-    host_tells_callers = True
-    """False under a host whose calls have no identity, whoever has made them."""
-
-
-attachment: Final = _Attachment()
-
-
 def caller_of(identity: str) -> Caller:
     """Reads the identity of a call.
 
     Raises:
         UnimplementedError: the host doesn't know the caller.
     """
-    if not identity and attachment.host_tells_callers:
+    if not identity:
         return Caller("local")
     # Unlike msgspec, json takes the lone surrogates that a claim may have.
-    fields: dict[str, Any] = json.loads(identity) if identity else {"kind": "unknown"}
+    fields: dict[str, Any] = json.loads(identity)
     if fields["kind"] == "unknown":
-        text = "ctx.caller isn't known: the call has come through an older host; upgrade all nodes"
+        text = "ctx.caller isn't known: the host can't tell who has made the call"
         raise errors.UnimplementedError(text)
     return Caller(**{name: fields[name] for name in Caller.__struct_fields__ if name in fields})

@@ -14,7 +14,7 @@ import grpc
 import grpc.aio
 
 from snakepit import errors
-from snakepit._api import caller, editions, hostmetadata
+from snakepit._api import editions, hostmetadata
 from snakepit._lane import lane as lanes
 from snakepit._lane.attachment import STALE
 from snakepit._lane.carrier import GrpcCarrier
@@ -102,7 +102,6 @@ class WorkerService:
         except errors.FencedError as e:
             await abort(context, e)
         settings = request.settings
-        caller.attachment.host_tells_callers = settings.tells_callers
         dispatcher.strict = settings.strict_results
         dispatcher.knobs = Knobs(
             aliases=settings.result_aliases,
