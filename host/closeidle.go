@@ -10,7 +10,7 @@ import (
 // CloseIdleSession ends a session that has had no call for the time idle, and reports whether it has ended. The session's
 // owner decides, and lets no call in between. The session's companions stay. It's for the doors of this module.
 //
-// Errors: unimplemented if the owner is of an earlier version; those of CloseSession.
+// Errors: those of CloseSession.
 func (h *Host) CloseIdleSession(ctx context.Context, id driver.SessionID, idle time.Duration) (hasEnded bool, _ error) {
 	end := ownerRequest{session: id}
 	end.here = func(ctx context.Context, id driver.SessionID) (err error) {

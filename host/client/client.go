@@ -353,7 +353,7 @@ func (c *Client) CloseSession(ctx context.Context, id string) error {
 }
 
 // CloseIdleSession ends a session that has had no call for the time idle, and reports whether it has ended. No call gets in
-// between the check and the end. It needs the role operate. Errors: unimplemented from a node of an earlier version.
+// between the check and the end. It needs the role operate.
 func (c *Client) CloseIdleSession(ctx context.Context, id string, idle time.Duration) (hasEnded bool, _ error) {
 	r, err := c.api.CloseIdleSession(ctx, &snakepitv1.CloseIdleSessionRequest{Session: id, IdleUs: errdefs.Microseconds(idle)})
 	return r.GetClosed(), err

@@ -42,7 +42,7 @@ type PeerSessions interface {
 	// TerminateSession ends a session that a node owns together with its calls.
 	TerminateSession(ctx context.Context, node string, id SessionID) error
 	// CloseIdleSession ends a session that a node owns if it has had no call for the time idle, and reports whether it
-	// has ended. Errors: unimplemented from a node of an earlier version.
+	// has ended.
 	CloseIdleSession(ctx context.Context, node string, id SessionID, idle time.Duration) (hasEnded bool, _ error)
 	// SessionUse says how a session that a node owns is used. Errors: session_not_found when
 	// the node doesn't have it.

@@ -55,7 +55,7 @@ func (p *program) closeIdleSessions(ctx context.Context, e backend.Host, which i
 		group.Go(func() error {
 			state, err := which.close(ctx, e, open[i].ID)
 			outcomes[i] = closedSession{Session: open[i].ID, State: state}
-			if errors.Is(err, errUseUnknown) || errdefs.ReasonOf(err) == errdefs.Unimplemented {
+			if errors.Is(err, errUseUnknown) {
 				unknown.Add(1)
 			} else if !isEnded(err) {
 				return err
@@ -65,7 +65,7 @@ func (p *program) closeIdleSessions(ctx context.Context, e backend.Host, which i
 	}
 	err = asCancelled(ctx, cmp.Or(group.Wait(), ctx.Err()))
 	if n := unknown.Load(); n > 0 {
-		_, _ = fmt.Fprintf(p.stderr, "warning: %d of the sessions stay open, since their nodes don't answer, or run an earlier version\n", n)
+		_, _ = fmt.Fprintf(p.stderr, "warning: %d of the sessions stay open, since their nodes don't answer\n", n)
 	}
 	return cmp.Or(err, p.printClosed(slices.DeleteFunc(outcomes, func(s closedSession) bool { return s.State == "" })))
 }

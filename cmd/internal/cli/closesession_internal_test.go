@@ -50,10 +50,10 @@ func TestOnlySessionsThatAreKnownToBeIdleAreClosedAsIdle(t *testing.T) {
 	t.Parallel()
 	old := time.Now().Add(-48 * time.Hour)
 	idleHost := func() *fakeHost {
-		h := &fakeHost{busy: map[string]error{"called meanwhile": nil, "on an old node": errdefs.New(errdefs.Unimplemented, "unknown method")}}
+		h := &fakeHost{busy: map[string]error{"called meanwhile": nil}}
 		for id, use := range map[string]*backend.SessionUse{
 			"idle": {UsedAt: old}, "used": {UsedAt: time.Now()}, "waiting": {UsedAt: old, Waiting: 1}, "unknown": nil,
-			"paired": {UsedAt: old}, "paired@mcp:ml": {UsedAt: time.Now()}, "called meanwhile": {UsedAt: old}, "on an old node": {UsedAt: old},
+			"paired": {UsedAt: old}, "paired@mcp:ml": {UsedAt: time.Now()}, "called meanwhile": {UsedAt: old},
 		} {
 			s := backend.SessionStatus{ID: id, Pool: "ml", OpenedAt: old}
 			h.sessions, h.details = append(h.sessions, s), append(h.details, backend.SessionDetails{SessionStatus: s, Use: use})
@@ -66,11 +66,11 @@ func TestOnlySessionsThatAreKnownToBeIdleAreClosedAsIdle(t *testing.T) {
 	}
 	h := idleHost()
 	o := runOn(t, h, "sessions", "close", "--idle", "24h")
-	if o.code != 0 || o.stdout != "closed session=idle\n" || !strings.Contains(o.stderr, "2 of the sessions") || !slices.Equal(closes(h), []string{"close idle"}) {
+	if o.code != 0 || o.stdout != "closed session=idle\n" || !strings.Contains(o.stderr, "1 of the sessions") || !slices.Equal(closes(h), []string{"close idle"}) {
 		t.Errorf("%+v, asked %q", o, closes(h))
 	}
 	h = idleHost()
-	if o = runOn(t, h, "sessions", "close", "--idle", "24h", "--dry-run"); o.code != 0 || strings.Count(o.stdout, "idle session=") != 3 || len(closes(h)) != 0 {
+	if o = runOn(t, h, "sessions", "close", "--idle", "24h", "--dry-run"); o.code != 0 || strings.Count(o.stdout, "idle session=") != 2 || len(closes(h)) != 0 {
 		t.Errorf("%+v, asked %q", o, closes(h))
 	}
 	for _, wrong := range [][]string{{"--idle", "0s"}, {"--idle", "-1h"}, {"--idle", "30"}, {"--idle", "1h", "idle"}, {"--idle", "1h", "--force"}, {"idle", "--dry-run"}} {

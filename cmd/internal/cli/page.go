@@ -32,7 +32,7 @@ type signInLink struct {
 }
 
 func (p *program) printPage(ctx context.Context, h backend.Host) error {
-	unable := withHintOf(errdefs.New(errdefs.Unimplemented, "this host is of an older version, or has no data directory"), "open its HTTP port in a browser, and paste a token")
+	unable := withHintOf(errdefs.New(errdefs.Unimplemented, "this host has no data directory"), "open its HTTP port in a browser, and paste a token")
 	api, ok := h.(hostWithTokens)
 	if !ok {
 		return unable
