@@ -109,7 +109,7 @@ func (in *Inheritance) AwaitRelease(ctx context.Context) error {
 	if in.WantsPort {
 		prepared = preparedForPortLine
 	}
-	pools := strings.Join(append([]string{poolsPrefix, takesSessionsWord, readsJournalWord}, in.Pools...), " ")
+	pools := strings.Join(append([]string{poolsPrefix, takesSessionsWord}, in.Pools...), " ")
 	if _, err := fmt.Fprintf(in.control, "%s"+rulesFormat+"%s\n", prepared, replicated.LatestRules, pools); err != nil {
 		return fmt.Errorf("the old process is gone: %w", err)
 	}

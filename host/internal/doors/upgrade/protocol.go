@@ -20,8 +20,6 @@ const (
 	// the place of goLine. A block with the sessions that have left their homes then comes before the kept results.
 	takesSessionsWord  = "+sessions"
 	goWithSessionsLine = "go with sessions\n"
-	// readsJournalWord is another such word. Without it, a host of version 1.1 empties its store's journal first.
-	readsJournalWord = "+journal"
 	// maxPoolsLine is room for some 80,000 pools, in bytes.
 	maxPoolsLine = 1 << 20
 	// buildingPrefix and a pool's name are the line that a successor sends every buildingEvery while
