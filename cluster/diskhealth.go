@@ -87,7 +87,8 @@ func (n *Node) outlastDisk(bolt *store) {
 		return
 	}
 	bolt.ending = n.ending
-	// An earlier program would overlook the tail. It refuses a log in which the level was raised.
+	// The operator may go back to the program that has stored a lower level, which would overlook the tail. That program
+	// refuses a log in which the level was raised.
 	bolt.hasTail = func() bool {
 		level, _ := n.machine.Level()
 		return level >= replicated.PatchRules

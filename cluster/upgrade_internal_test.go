@@ -17,6 +17,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/checkpoint/checkpointtest"
 	"github.com/snakepit-go/snakepit/internal/driver"
 	"github.com/snakepit-go/snakepit/internal/fsm"
+	"github.com/snakepit-go/snakepit/internal/fsm/tables"
 	"github.com/snakepit-go/snakepit/internal/replicated"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 
@@ -115,17 +116,17 @@ func TestClusterIsUpgradedNodeByNode(t *testing.T) {
 	})
 }
 
+// No running node knows so low a level, but a stored registry keeps it until its last member has started again.
 func TestPatchesWaitForTheLastNodesUpgrade(t *testing.T) {
 	t.Parallel()
-	inPreparedBubble(t, 3, func(r *rig) { r.nodes["n1"].rules = replicated.PatchRules - 1 }, func(r *rig) {
+	unraised := &Node{machine: fsm.New(replicated.LatestRules, func(error) {})}
+	patch := tables.PatchMemory("s", 1, checkpoint.Version{}, checkpointtest.Appending(0, "text"), checkpointtest.Sample(1))
+	if err := unraised.checkRules(patch); unraised.Memories().KeepsPatches() || errdefs.ReasonOf(err) != errdefs.VersionMismatch {
+		t.Errorf("before the level has risen, a patch gives %v", err)
+	}
+	inPreparedBubble(t, 3, func(r *rig) { r.nodes["n1"].rules = oldRules }, func(r *rig) {
 		r.voters(3)
-		memories := r.nodes["n2"].Memories()
-		err := memories.PatchMemory(r.Context(), "s", 1, checkpoint.Version{}, checkpointtest.Appending(0, "text"), checkpointtest.Sample(1))
-		if memories.KeepsPatches() || errdefs.ReasonOf(err) != errdefs.VersionMismatch {
-			r.Errorf("beside an older node, a patch gives %v", err)
-		}
-		r.upgrade("n1")
-		r.eventually(5*time.Second, "the registry keeps patches", memories.KeepsPatches)
+		r.eventually(5*time.Second, "the registry keeps patches", r.nodes["n2"].Memories().KeepsPatches)
 	})
 }
 
@@ -166,7 +167,7 @@ func TestNodeOfTooOldAProgramIsRefusedWithTheStep(t *testing.T) {
 		old := fsm.Member{ID: newUUID(), Address: "x:1", MinVersion: 1, MaxVersion: oldRules - 1}
 		err := join(r.Context(), r.nodes["n1"].Node, fsm.MemberToWire(old), "")
 		wantReason(r, err, errdefs.VersionMismatch)
-		if !strings.Contains(err.Error(), "version 1.1 first") {
+		if !strings.Contains(err.Error(), "version 1.2 first") {
 			r.Errorf("it names no step: %v", err)
 		}
 	})

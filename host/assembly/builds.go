@@ -43,14 +43,14 @@ func buildAtStart(ctx context.Context, cfg Config, set settings) (settings, erro
 	return set, err
 }
 
-// checkPredecessor refuses a running host that doesn't speak this program's protocol of upgrades. That host then goes on.
+// checkPredecessor refuses a running host that is older than the last release. That host then goes on.
 func checkPredecessor(cfg Config, set settings) error {
 	dir, err := set.dataDir(cfg)
 	if err != nil || !datadir.IsTooOld(dir) {
 		return err
 	}
 	e := errdefs.New(errdefs.VersionMismatch, "the running host is too old to hand over to this program")
-	e.Hint = "upgrade it to version 1.1 first, or stop it and start this program"
+	e.Hint = "upgrade it to version 1.2 first, or stop it and start this program"
 	return e
 }
 

@@ -27,7 +27,7 @@ type Registry interface {
 	// Errors: fenced for another epoch than the session's; conflict if the record has another manifest than
 	// from, or a Number that isn't below that of next; invalid_arguments for what Record.Validate refuses.
 	SetMemory(ctx context.Context, id driver.SessionID, epoch uint64, from Hash, next Record) error
-	// KeepsPatches reports whether a record may have a Patch. It's false while a node runs an older program.
+	// KeepsPatches reports whether a record may have a Patch. It's false while a stored registry keeps an earlier level.
 	KeepsPatches() bool
 	// PatchMemory is SetMemory for a checkpoint that change makes from the record's last one, and writes only that change. It
 	// ignores the Manifest and the Patch of next. It fails with conflict unless the record has the checkpoint from.

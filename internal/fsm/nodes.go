@@ -176,7 +176,7 @@ func (m *Member) CheckProgram() error {
 		return nil
 	}
 	e := errdefs.New(errdefs.VersionMismatch, "node %q runs a program that is too old for a cluster with this version", names.Cut(cmp.Or(m.Name, m.ID)))
-	e.Hint = "upgrade all nodes to version 1.1 first, or stop them all and start them with the new version"
+	e.Hint = "upgrade all nodes to version 1.2 first, or stop them all and start them with the new version"
 	return e
 }
 

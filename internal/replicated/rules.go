@@ -14,7 +14,7 @@ const (
 	FormRules = 8
 	// OldestLiveRules is the least that a running node must know. A stored registry may have any lower level, which the
 	// leader raises once each member has started with a newer program.
-	OldestLiveRules = MemoryRules
+	OldestLiveRules = PatchRules
 	// LatestRules is the version that this program knows. It grows with each command, field or limit that a
 	// program of the version before doesn't know.
 	LatestRules = FormRules

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/snakepit-go/snakepit/internal/discover"
 	"github.com/snakepit-go/snakepit/internal/files"
@@ -32,11 +33,11 @@ type storedRecord struct {
 	HTTPPort   string `json:"http_port,omitempty"`
 }
 
-// IsTooOld reports whether host.json is that of a host which doesn't wait for a successor's builds.
-// It's false if host.json can't be read.
+// IsTooOld reports whether host.json is that of a host older than version 1.2, beside whose nodes and workers this
+// program doesn't run. It's false if host.json can't be read.
 func IsTooOld(data string) bool {
 	r := readStored(data)
-	return r.PID != 0 && !r.AwaitsBuilds
+	return r.PID != 0 && (!r.AwaitsBuilds || strings.HasPrefix(r.Version, "1.0.") || strings.HasPrefix(r.Version, "1.1."))
 }
 
 // OffersPort reports whether the host of a data directory passes its HTTP port on. It's false if host.json can't be read.
