@@ -78,7 +78,7 @@ type HostClient interface {
 	// has their bytes. Errors: conflict and deadline, which name the nodes that may still have some; version_mismatch.
 	EraseSessions(ctx context.Context, in *EraseSessionsRequest, opts ...grpc.CallOption) (*EraseSessionsResponse, error)
 	// CloseIdleSession ends a session unless it has had a call within a time. The node that owns it decides, and lets no call
-	// in between. Errors: unimplemented, also if the owner is of an earlier version.
+	// in between. Errors: those of CloseSession.
 	CloseIdleSession(ctx context.Context, in *CloseIdleSessionRequest, opts ...grpc.CallOption) (*CloseIdleSessionResponse, error)
 	// AcceptSessionLoss lets a session go on whose calls fail because it has left its worker without its save hook's
 	// result. Errors: session_not_found; session_expired.
@@ -407,7 +407,7 @@ type HostServer interface {
 	// has their bytes. Errors: conflict and deadline, which name the nodes that may still have some; version_mismatch.
 	EraseSessions(context.Context, *EraseSessionsRequest) (*EraseSessionsResponse, error)
 	// CloseIdleSession ends a session unless it has had a call within a time. The node that owns it decides, and lets no call
-	// in between. Errors: unimplemented, also if the owner is of an earlier version.
+	// in between. Errors: those of CloseSession.
 	CloseIdleSession(context.Context, *CloseIdleSessionRequest) (*CloseIdleSessionResponse, error)
 	// AcceptSessionLoss lets a session go on whose calls fail because it has left its worker without its save hook's
 	// result. Errors: session_not_found; session_expired.

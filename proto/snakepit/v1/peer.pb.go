@@ -121,9 +121,7 @@ type PeerCall struct {
 	// Who has made the call, as in the lane's Call. Absent: the sending node doesn't tell.
 	Identity *string `protobuf:"bytes,11,opt,name=identity,proto3,oneof" json:"identity,omitempty"`
 	// "start", "look" or "cancel": the answer is the state of the call with the id, instead of its result.
-	Job string `protobuf:"bytes,12,opt,name=job,proto3" json:"job,omitempty"`
-	// With "start": how many unfinished jobs the caller may have on the node. Zero: any number.
-	MaxJobs       int64 `protobuf:"varint,13,opt,name=max_jobs,json=maxJobs,proto3" json:"max_jobs,omitempty"`
+	Job           string `protobuf:"bytes,12,opt,name=job,proto3" json:"job,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -240,13 +238,6 @@ func (x *PeerCall) GetJob() string {
 		return x.Job
 	}
 	return ""
-}
-
-func (x *PeerCall) GetMaxJobs() int64 {
-	if x != nil {
-		return x.MaxJobs
-	}
-	return 0
 }
 
 // PeerCaller is a running call that another one is nested in.
@@ -1765,7 +1756,7 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\x04call\x18\x01 \x01(\v2\x15.snakepit.v1.PeerCallR\x04call\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12\x12\n" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12\x16\n" +
-	"\x06cancel\x18\x04 \x01(\bR\x06cancel\"\x9a\x03\n" +
+	"\x06cancel\x18\x04 \x01(\bR\x06cancel\"\x8f\x03\n" +
 	"\bPeerCall\x127\n" +
 	"\n" +
 	"invocation\x18\x01 \x01(\v2\x17.snakepit.v1.InvocationR\n" +
@@ -1781,9 +1772,8 @@ const file_snakepit_v1_peer_proto_rawDesc = "" +
 	"\x06digest\x18\n" +
 	" \x01(\x06R\x06digest\x12\x1f\n" +
 	"\bidentity\x18\v \x01(\tH\x00R\bidentity\x88\x01\x01\x12\x10\n" +
-	"\x03job\x18\f \x01(\tR\x03job\x12\x19\n" +
-	"\bmax_jobs\x18\r \x01(\x03R\amaxJobsB\v\n" +
-	"\t_identity\"8\n" +
+	"\x03job\x18\f \x01(\tR\x03jobB\v\n" +
+	"\t_identityJ\x04\b\r\x10\x0eR\bmax_jobs\"8\n" +
 	"\n" +
 	"PeerCaller\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\tR\x06worker\x12\x12\n" +

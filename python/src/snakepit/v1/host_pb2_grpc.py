@@ -246,7 +246,7 @@ class HostServicer(object):
 
     def CloseIdleSession(self, request, context):
         """CloseIdleSession ends a session unless it has had a call within a time. The node that owns it decides, and lets no call
-        in between. Errors: unimplemented, also if the owner is of an earlier version.
+        in between. Errors: those of CloseSession.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
