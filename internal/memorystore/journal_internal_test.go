@@ -261,11 +261,11 @@ func TestFilesThatTheJournalOwesCountAgainstTheDisk(t *testing.T) {
 	wantReason(t, err, errdefs.DiskFull)
 }
 
-func TestSmallCheckpointReachesANodeWithoutPutSmall(t *testing.T) {
+func TestSmallCheckpointReachesANodeWithoutRoomForItsBatch(t *testing.T) {
 	n, a, b, _ := newNetwork(t)
 	b.setFault(func(ctx context.Context) error {
 		if method, _ := grpc.Method(ctx); strings.HasSuffix(method, "/PutSmall") {
-			return errdefs.New(errdefs.Unimplemented, "unknown method PutSmall")
+			return errdefs.New(errdefs.DiskFull, "no room for the batch")
 		}
 		return nil
 	})

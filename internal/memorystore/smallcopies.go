@@ -11,7 +11,7 @@ import (
 // PutSmall implements snakepitv1.MemoryServer.
 func (v *Server) PutSmall(ctx context.Context, request *snakepitv1.MemoryPutSmallRequest) (*snakepitv1.MemoryPutSmallResponse, error) {
 	s, err := v.bound()
-	if err == nil && len(request.GetCheckpoints()) > 0 {
+	if err == nil {
 		err = s.takeSmallCopies(ctx, request.GetCheckpoints())
 	}
 	return &snakepitv1.MemoryPutSmallResponse{}, errdefs.ToStatus(err)
@@ -50,9 +50,9 @@ type smallSource struct {
 }
 
 func (s smallSource) put(ctx context.Context, c call, base hash) error {
-	// A node without room for the whole batch may have it for this checkpoint. Not every node of level 6 has PutSmall.
+	// A node without room for the whole batch may have it for this checkpoint.
 	err := s.peers.smallPutsTo(c.node.ID).share(ctx, s.small)
-	if reason := errdefs.ReasonOf(errdefs.FromStatus(err)); reason != errdefs.DiskFull && reason != errdefs.Unimplemented {
+	if errdefs.ReasonOf(errdefs.FromStatus(err)) != errdefs.DiskFull {
 		return err
 	}
 	return sender{s.m, s.each}.put(ctx, c, base)

@@ -37,8 +37,7 @@ type MemoryClient interface {
 	// Put stores a checkpoint. The caller sends the manifest, gets one response, and sends the chunks that
 	// the response asks for. The call succeeds when the checkpoint is on the node's disk.
 	Put(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[MemoryPutRequest, MemoryPutResponse], error)
-	// PutSmall stores whole checkpoints of one chunk each, and returns when they are on the node's disk. A node
-	// that has this call reads format 2 of the store, so a request without checkpoints asks for that.
+	// PutSmall stores whole checkpoints of one chunk each, and returns when they are on the node's disk.
 	PutSmall(ctx context.Context, in *MemoryPutSmallRequest, opts ...grpc.CallOption) (*MemoryPutSmallResponse, error)
 	// ReadManifest returns a piece of a manifest. The caller checks the hash of the whole.
 	ReadManifest(ctx context.Context, in *MemoryReadManifestRequest, opts ...grpc.CallOption) (*MemoryReadManifestResponse, error)
@@ -146,8 +145,7 @@ type MemoryServer interface {
 	// Put stores a checkpoint. The caller sends the manifest, gets one response, and sends the chunks that
 	// the response asks for. The call succeeds when the checkpoint is on the node's disk.
 	Put(grpc.BidiStreamingServer[MemoryPutRequest, MemoryPutResponse]) error
-	// PutSmall stores whole checkpoints of one chunk each, and returns when they are on the node's disk. A node
-	// that has this call reads format 2 of the store, so a request without checkpoints asks for that.
+	// PutSmall stores whole checkpoints of one chunk each, and returns when they are on the node's disk.
 	PutSmall(context.Context, *MemoryPutSmallRequest) (*MemoryPutSmallResponse, error)
 	// ReadManifest returns a piece of a manifest. The caller checks the hash of the whole.
 	ReadManifest(context.Context, *MemoryReadManifestRequest) (*MemoryReadManifestResponse, error)
