@@ -297,7 +297,7 @@ func sessionKnobs() []Knob {
 	return []Knob{
 		{
 			Name: "session_ttl", Aliases: []Alias{{"session_default_ttl", Own}}, Kind: Duration, Default: written(defaults.SessionTTL), Min: "1ms", Max: "8760h", Words: forever(), Scope: OfPool, Layer: layer, Effect: Live,
-			Text: "A session ends, and its data is deleted, when it has had no call for this long. A new value also holds for the sessions that exist. Unless you set it, only sessions without data end, and those that the host has named for MCP. A session with a memory, state, saved bytes or a waiting job then gives up its worker, and keeps what is stored.",
+			Text: "A session ends, and its data is deleted, when it has had no call for this long. A new value also holds for the sessions that exist. Unless you set it, only sessions without data end, and the sessions of MCP connections. A session with a memory, state, saved bytes or a waiting job then gives up its worker, and keeps what is stored.",
 			slot: in(func(s *Settings) *time.Duration { return &s.SessionTTL }),
 		},
 		{
