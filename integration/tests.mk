@@ -67,7 +67,7 @@ sdk_tests = trap 'exit 130' INT; cd python; $(1)/bin/python --version; status=0;
 
 .PHONY: check
 check: need-go ## What must pass before a commit: the linters and the fast tests, for the packages and modules that have changed
-	@$(MAKE) tools-go $(VENV)/.lint node-clients tools-proto
+	@$(MAKE) --silent tools-go $(VENV)/.lint node-clients tools-proto
 	@$(MAKE) -j3 --keep-going check-go check-python lint-changed test-arch lint-python lint-proto lint-js
 
 .PHONY: test
@@ -81,10 +81,10 @@ test-full: need-go need-cc ## All other tests; SLICES="slow system models python
 ## The parts of `make check`
 
 .PHONY: check-go check-python lint-changed
-# The build shows whether the packages that import a changed one still compile.
+# -export shows whether the packages that import a changed one still compile. Unlike go build, it links no programs.
 check-go:
 	@packages=$$($(TESTRUN) changed go $(BASE)); [ -n "$$packages" ] || exit 0; \
-	go build ./...; \
+	go list -export ./... >/dev/null; \
 	packages=$$(go list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $$packages); \
 	[ -z "$$packages" ] || $(QUICK) $$packages
 

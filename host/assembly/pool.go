@@ -87,8 +87,7 @@ func workerSettings(p config.Pool) driver.WorkerSettings {
 	}
 	return driver.WorkerSettings{
 		StrictResults: k.StrictResults, ResultAliases: k.ResultAliases, CheckResults: k.CheckResults, WholeResults: !k.FilterResults,
-		DefaultCheck: p.Origin("check_results").IsDefault(),
-		MaxPayload: k.MaxPayload, Carrier: carrier, StopTimeout: k.StopTimeout,
+		DefaultCheck: p.Origin("check_results").IsDefault(), MaxPayload: k.MaxPayload, Carrier: carrier, StopTimeout: k.StopTimeout,
 		SharedMemory: k.SharedMemory, SharedMemoryThreshold: k.SharedMemoryThreshold,
 		AdapterArgs: config.ArgumentsJSON(k.AdapterArgs), Edition: edition(p),
 		Slots: k.Slots, Fork: k.Start == "fork", Threads: threads(p), GPUs: k.GPUsPerWorker, PerSession: k.WorkerPerSession,

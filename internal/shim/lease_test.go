@@ -19,9 +19,10 @@ import (
 )
 
 // ticker writes its pid and the time to a file every millisecond. So does a grandchild
-// that has left its session, and a child with a group of its own.
+// that has left its session, and a child with a group of its own. That child ignores SIGHUP, so it runs on if
+// its group is orphaned while it's stopped: the kernel then sends SIGHUP and SIGCONT.
 const ticker = `
-import os, sys, time
+import os, signal, sys, time
 
 def tick(name):
     f = os.open(name, os.O_CREAT | os.O_APPEND | os.O_WRONLY, 0o600)
@@ -38,6 +39,7 @@ if os.fork() == 0:
 os.wait()
 if os.fork() == 0:
     os.setpgid(0, 0)
+    signal.signal(signal.SIGHUP, signal.SIG_IGN)
     tick(name + ".group")
 print("up", flush=True)
 tick(name + ".main")

@@ -43,7 +43,7 @@ func MakeReadOnly(t *testing.T, dir string) {
 // FillUp takes all free space of the disk at dir, and returns the path of the file that has it.
 func FillUp(t *testing.T, dir string) string {
 	t.Helper()
-	f, err := os.Create(filepath.Join(dir, "filler")) //nolint:gosec // the test's own folder
+	f, err := os.Create(filepath.Join(dir, "filler"))
 	must(t, err)
 	for err == nil {
 		_, err = f.Write(make([]byte, 4096))

@@ -120,7 +120,7 @@ func testsThatName(module string) ([]string, error) {
 	}
 	var found []string
 	for _, test := range tests {
-		text, err := os.ReadFile(test) //nolint:gosec // a file of the checkout
+		text, err := os.ReadFile(test)
 		if err != nil {
 			return nil, err
 		}
