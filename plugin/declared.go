@@ -17,7 +17,7 @@ func outdatedSDK(r *snakepitv1.DescribeResponse, settings driver.WorkerSettings)
 		"and check_results and result_aliases have no effect"
 }
 
-// edition is the edition of the Python SDK's rules that every new worker must follow.
+// edition is the edition of the Python SDK's rules that every new worker is told to follow.
 const edition = 2
 
 // checkEdition refuses a Python worker whose SDK lacks the edition.

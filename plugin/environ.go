@@ -36,6 +36,7 @@ func environ(inherited []string, dir string, spec driver.Spec) []string {
 	if s.Slots > 0 {
 		env = append(env, "SNAKEPIT_WORKER_SLOTS="+strconv.Itoa(s.Slots))
 	}
+	env = append(env, "SNAKEPIT_WORKER_EDITION="+strconv.Itoa(edition))
 	if s.PerSession {
 		env = append(env, "SNAKEPIT_WORKER_PER_SESSION=1")
 	}

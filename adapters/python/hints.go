@@ -16,6 +16,7 @@ func (p interpreter) hints(dir string) []driver.Hint {
 		missing += ". A uv project only needs `uv lock`"
 	}
 	again := "`" + venv.Uninstall(p.path, "snakepit") + "`, then `" + installCommand(p.environment()) + "`"
+	noEditions := "the Python SDK is too old for editions: run `" + installCommand(p.environment()) + "`"
 	const needsThreads = "raise limit_processes or limit_memory: a worker needs about 20 threads of its own"
 	return []driver.Hint{
 		{Match: "is too old: 3.11 or newer is needed", Hint: "point the knob python at a newer interpreter: --set python=/path/to/python3"},
@@ -24,6 +25,8 @@ func (p interpreter) hints(dir string) []driver.Hint {
 		{Match: `snakepit/__init__.py", line 1, in <module>`, Hint: "another project named snakepit is installed over the Python SDK: run " + again},
 		{Match: "the Python SDK isn't installed for", Hint: missing},
 		{Match: "No module named snakepit", Hint: missing},
+		{Match: "'snakepit' has no attribute 'edition'", Hint: noEditions},
+		{Match: "cannot import name 'edition' from 'snakepit'", Hint: noEditions},
 		{Match: "the host speaks", Hint: p.unfit()},
 		{Match: "of the lane, this one", Hint: p.unfit()},
 		{Match: "can't start new thread", Hint: needsThreads},

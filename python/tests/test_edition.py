@@ -8,6 +8,7 @@ import inspect
 import json
 import logging
 import math
+import os
 import py_compile
 import re
 import subprocess
@@ -333,18 +334,22 @@ TOOL = "import snakepit\n@snakepit.tool\ndef one() -> int: ...\n"
 
 
 @pytest.mark.parametrize(
-    ("line", "refusal"),
+    ("line", "knob", "refusal"),
     [
-        ("snakepit.edition(2)", ""),
-        ("", ""),
-        ("snakepit.edition(1)", "no edition 1: run `snakepit doctor` of version 1.1"),
-        ("snakepit.edition(3)", "has edition 2, and not 3"),
+        ("snakepit.edition(2)", "", ""),
+        ("snakepit.edition(2)", "2", ""),
+        ("", "", ""),
+        ("", "1", "no edition 1: run `snakepit doctor` of version 1.1"),
+        ("snakepit.edition(1)", "", "no edition 1: run `snakepit doctor` of version 1.1"),
+        ("snakepit.edition(3)", "", "has edition 2, and not 3"),
+        ("", "3", "has edition 2, and not 3"),
     ],
 )
-def test_worker_has_one_edition_or_says_why_not(tmp_path, line, refusal):
+def test_worker_has_one_edition_or_says_why_not(tmp_path, line, knob, refusal):
     (tmp_path / "tools.py").write_text(TOOL + line)
     done = subprocess.run(  # noqa: S603
         [sys.executable, "-m", "snakepit", "--describe", str(tmp_path / "tools.py")],
+        env=os.environ | {"SNAKEPIT_WORKER_EDITION": knob},
         capture_output=True,
         text=True,
         check=False,

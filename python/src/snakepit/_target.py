@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from snakepit._adapter import collect
+from snakepit._api import editions
 from snakepit._api.tool import Definition, DefinitionError, definitions_in
 from snakepit._sessions import ownmodules
 from snakepit._tools import adapterargs, check, childmain, marked, shadowing
@@ -94,9 +95,10 @@ def find(target: str) -> object:
     """Imports FILE.py, FILE.py:Class, MODULE or MODULE:Class, and gives what it names.
 
     Raises:
-        DefinitionError: the target doesn't exist.
+        DefinitionError: the target doesn't exist, or this SDK lacks the pool's edition.
         BaseException: an exception of the import.
     """
+    editions.check_host()
     if target == INTERPRETER:
         return importlib.import_module(_INTERPRETER_MODULE).Interpreter
     where, name = split(target)

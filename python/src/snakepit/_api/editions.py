@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import os
 from typing import Final
 
 from snakepit._api.tool import DefinitionError
 
 CURRENT: Final = 2
 
+_VARIABLE: Final = "SNAKEPIT_WORKER_EDITION"
 _STEP_FROM_FIRST: Final = (
     "this SDK has no edition 1: run `snakepit doctor` of version 1.1, change what it names, and "
     "remove the call of edition or the knob; `snakepit manual upgrading` has the differences"
@@ -29,3 +31,9 @@ def edition(number: int) -> None:
         raise DefinitionError(_STEP_FROM_FIRST)
     msg = f"this SDK has edition {CURRENT}, and not {number!r}"
     raise DefinitionError(msg)
+
+
+def check_host() -> None:
+    """Does what edition does, for the edition that the host expects."""
+    if told := os.environ.get(_VARIABLE):
+        edition(int(told))

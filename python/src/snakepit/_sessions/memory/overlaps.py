@@ -246,4 +246,5 @@ def arrays_in(values: object) -> Iterator[Any]:
             yield found
         elif issubclass(type(found), (dict, extension)) and id(found) not in seen:
             seen.add(id(found))
-            waiting += gc.get_referents(found)
+            # From Python 3.13 on, the collector finds nothing in the __dict__ of an instance.
+            waiting += dict.values(found) if isinstance(found, dict) else gc.get_referents(found)
