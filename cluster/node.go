@@ -75,8 +75,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n := &Node{cfg: cfg, timing: pace, log: log, ready: make(chan struct{}), ending: make(chan struct{}), done: make(chan struct{})}
 	n.machine = fsm.New(cfg.MaxRules, n.fail)
 	overridden := n.machine.WatchOverrides()
-	n.proposer = newProposer(n.apply, n.ended)
-	n.proposer.admit = n.checkRoom
+	n.proposer = newProposer(n.apply, n.checkRoom, n.ended)
 	n.proposer.hold = n.timing.scale(holdWait)
 	n.groups.pause = n.pauseRaft
 	if n.disk, err = n.openDisk(); err != nil {

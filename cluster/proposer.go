@@ -65,10 +65,9 @@ type answer struct {
 	err     error
 }
 
-func newProposer(apply func([]byte) ([]fsm.Outcome, uint64, error), ended func() error) *proposer {
+func newProposer(apply func([]byte) ([]fsm.Outcome, uint64, error), admit func(*snakepitv1.RegistryCommand) error, ended func() error) *proposer {
 	return &proposer{
-		apply: apply, origin: newUUID(), ended: ended, hold: holdWait, next: 1,
-		admit:   func(*snakepitv1.RegistryCommand) error { return nil },
+		apply: apply, admit: admit, origin: newUUID(), ended: ended, hold: holdWait, next: 1,
 		waiting: make(chan *proposal, fsm.MaxCommands), stopped: make(chan struct{}),
 	}
 }

@@ -53,7 +53,7 @@ func newStand(t *testing.T) *stand {
 	s.proposer = newProposer(func(data []byte) ([]fsm.Outcome, uint64, error) {
 		out, err := s.land(data)
 		return out, s.index, err
-	}, func() error { return errors.New("ended") })
+	}, func(*snakepitv1.RegistryCommand) error { return nil }, func() error { return errors.New("ended") })
 	go s.run(s.ending)
 	return s
 }
