@@ -9,6 +9,7 @@ import (
 	"encoding/pem"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
+	"github.com/snakepit-go/snakepit/internal/testdisk"
 )
 
 type finding struct{ Check, Status, Found, Hint string }
@@ -65,7 +67,7 @@ func TestDoctorFindsEachFault(t *testing.T) {
 			t.Parallel()
 			p := newPlace(t)
 			if p.useOurEnvironment(t); tt.check == "disk" {
-				p.smallDisk(t, "disk", 1)
+				testdisk.Mount(t, filepath.Join(p.dir, "disk"), "1m")
 			}
 			failed := p.doctor(t, tt.before, tt.args)
 			if !slices.ContainsFunc(failed, func(f finding) bool {

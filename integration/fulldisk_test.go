@@ -3,14 +3,14 @@
 package integration_test
 
 import (
-	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/snakepit-go/snakepit/internal/testdisk"
 )
 
 // TestHostGoesOnWhileItsDataDiskIsFull has the disk filled by another program. It stays
@@ -18,11 +18,12 @@ import (
 func TestHostGoesOnWhileItsDataDiskIsFull(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	disk := p.smallDisk(t, "disk", 24)
-	data, filler := filepath.Join(disk, "data"), filepath.Join(disk, "filler")
+	disk := filepath.Join(p.dir, "disk")
+	testdisk.Mount(t, disk, "24m")
+	data := filepath.Join(disk, "data")
 	s := p.serve(t, p.adapter(t, "node.py"), "--workers", "1", "--data-dir", data)
 	p.must(t, "call", "--data-dir", data, "note", "word=first", "--session", "kept")
-	fill(t, filler)
+	filler := testdisk.FillUp(t, disk)
 	least, _ := time.ParseDuration(os.Getenv("SNAKEPIT_TEST_DURATION"))
 	rounds, began := 0, time.Now()
 	for ; rounds < 10 || time.Since(began) < least; rounds++ {
@@ -45,8 +46,9 @@ func TestHostGoesOnWhileItsDataDiskIsFull(t *testing.T) {
 func TestFullDiskRefusesNewJobsAndKeepsTheStoredOnes(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
-	disk := p.smallDisk(t, "disk", 128)
-	data, filler, gate := filepath.Join(disk, "data"), filepath.Join(disk, "filler"), filepath.Join(p.dir, "gate")
+	disk := filepath.Join(p.dir, "disk")
+	testdisk.Mount(t, disk, "128m")
+	data, gate := filepath.Join(disk, "data"), filepath.Join(p.dir, "gate")
 	p.write(t, "gated.py", gatedTool)
 	submit := func(id string) []string {
 		return []string{"submit", "--data-dir", data, "run", "gate=" + gate, "job=" + id, "--id", id}
@@ -60,7 +62,7 @@ func TestFullDiskRefusesNewJobsAndKeepsTheStoredOnes(t *testing.T) {
 		p.must(t, submit(id)...)
 	}
 	eventually(t, "the first job runs", func() bool { return runs() == "a" })
-	fill(t, filler)
+	filler := testdisk.FillUp(t, disk)
 
 	p.wantFailure(t, "disk_full", submit("refused")...)
 	p.wantFailure(t, "call_not_found", "jobs", "show", "--data-dir", data, "refused")
@@ -98,33 +100,3 @@ def run(gate: str, job: str) -> str:
         time.sleep(0.005)
     return "ran " + job
 `
-
-// fill writes a file until its disk is full.
-func fill(t *testing.T, path string) {
-	t.Helper()
-	file, err := os.Create(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	for piece := make([]byte, 1<<20); err == nil; {
-		_, err = file.Write(piece)
-	}
-	if !errors.Is(err, syscall.ENOSPC) {
-		t.Fatal(err)
-	}
-}
-
-// smallDisk mounts a file system of so many MiB, or skips the test.
-func (p *place) smallDisk(t *testing.T, name string, size int) string {
-	t.Helper()
-	disk := filepath.Join(p.dir, name)
-	if err := os.Mkdir(disk, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := syscall.Mount("none", disk, "tmpfs", 0, fmt.Sprintf("size=%dm,mode=700", size)); err != nil {
-		t.Skipf("a small disk can't be mounted here: %v", err)
-	}
-	t.Cleanup(func() { _ = syscall.Unmount(disk, syscall.MNT_DETACH) })
-	return disk
-}

@@ -20,6 +20,7 @@ import (
 	"github.com/snakepit-go/snakepit"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
+	"github.com/snakepit-go/snakepit/internal/testdisk"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
 )
 
@@ -262,12 +263,9 @@ func TestAFullDiskFiresItsAlert(t *testing.T) {
 	slow.System(t)
 	t.Parallel()
 	p := newPlace(t)
-	disk := p.smallDisk(t, "data", 64)
-	scrape(t, p.observed(t, "pool_size=1")).wantAlert(t, "DiskFull", func() {
-		if err := os.WriteFile(filepath.Join(disk, "filler"), make([]byte, 64<<20), 0o600); err == nil {
-			t.Fatal("the disk isn't full")
-		}
-	})
+	disk := filepath.Join(p.dir, "data")
+	testdisk.Mount(t, disk, "64m")
+	scrape(t, p.observed(t, "pool_size=1")).wantAlert(t, "DiskFull", func() { testdisk.FillUp(t, disk) })
 }
 
 func TestAdapterMetricsSurviveAReloadAndGaugesARestart(t *testing.T) {

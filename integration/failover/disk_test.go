@@ -19,18 +19,6 @@ func system(tb testing.TB, argv ...string) {
 	}
 }
 
-// smallDisk puts a node's registry on a file system of its own that holds a few megabytes.
-func (n *node) smallDisk(megabytes string) string {
-	n.site.t.Helper()
-	dir := filepath.Join(n.data, "registry")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		n.site.t.Fatal(err)
-	}
-	system(n.site.t, "mount", "-t", "tmpfs", "-o", "size="+megabytes+"m,mode=0700", "tmpfs", dir)
-	n.site.t.Cleanup(func() { system(n.site.t, "umount", "-l", dir) })
-	return dir
-}
-
 // loopDisk puts a node's registry on a file system in a file, which can be frozen.
 func (n *node) loopDisk() string {
 	n.site.t.Helper()

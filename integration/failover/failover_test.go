@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/snakepit-go/snakepit/internal/slow"
+	"github.com/snakepit-go/snakepit/internal/testdisk"
 )
 
 // sessionsUnderLoad are called without a break while a fault is made.
@@ -328,25 +329,15 @@ func TestLatencyAndBrokenConnectionsLoseNothing(t *testing.T) {
 func TestANodeWithAFullDiskLetsOthersServeUntilThereIsRoom(t *testing.T) {
 	slow.System(t)
 	var victim *node
-	tr := underLoadOf(t, func(s *site) { victim = s.nodes[0]; victim.smallDisk("64") })
-	fill := filepath.Join(victim.data, "registry", "filler")
-	tr.strike(func() {
-		for size := 8 << 20; size >= 4<<10; size /= 2 {
-			for {
-				f, err := os.OpenFile(fill, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
-				if err != nil {
-					break
-				}
-				_, err = f.Write(make([]byte, size))
-				_ = f.Close()
-				if err != nil {
-					break
-				}
-			}
-		}
+	var disk, filler string
+	tr := underLoadOf(t, func(s *site) {
+		victim = s.nodes[0]
+		disk = filepath.Join(victim.data, "registry")
+		testdisk.Mount(t, disk, "64m")
 	})
+	tr.strike(func() { filler = testdisk.FillUp(t, disk) })
 	tr.settle()
-	if err := os.Remove(fill); err != nil {
+	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
 	tr.comesBack(victim)

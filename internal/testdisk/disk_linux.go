@@ -16,11 +16,18 @@ func New(t *testing.T, size string) string {
 	dir, err := os.MkdirTemp("/tmp", "sp") //nolint:usetesting // t.TempDir is too long for a socket
 	must(t, err)
 	t.Cleanup(func() { must(t, os.Remove(dir)) })
+	Mount(t, dir, size)
+	return dir
+}
+
+// Mount is like New, but puts the disk at dir, which it makes.
+func Mount(t *testing.T, dir, size string) {
+	t.Helper()
+	must(t, os.MkdirAll(dir, 0o700))
 	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "mode=0700,size="+size); err != nil {
 		t.Skipf("a small disk needs the right to mount one: %v", err)
 	}
 	unmountAtEnd(t, dir)
-	return dir
 }
 
 // Resize gives the disk at dir another size.

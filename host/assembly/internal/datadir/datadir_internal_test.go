@@ -4,7 +4,6 @@ package datadir
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
@@ -104,11 +103,7 @@ func TestTornNameOfAnInstanceIsReplaced(t *testing.T) {
 func TestDiskOfADataDirectoryThatTakesNothingIsExplained(t *testing.T) {
 	base := filepath.Join(runtimeDir(t), "snakepit")
 	full := testdisk.New(t, "256k")
-	for i := 0; ; i++ {
-		if err := os.WriteFile(filepath.Join(full, fmt.Sprint(i)), make([]byte, 4096), 0o600); err != nil {
-			break
-		}
-	}
+	testdisk.FillUp(t, full)
 	readOnly := testdisk.New(t, "256k")
 	d := mustOpen(t, readOnly)
 	mustClose(t, d)
@@ -136,11 +131,7 @@ func TestFullDiskOfTheRunFolderLeavesNothing(t *testing.T) {
 	small := testdisk.New(t, "256k")
 	t.Setenv("XDG_RUNTIME_DIR", small)
 	mustClose(t, mustOpen(t, t.TempDir()))
-	for i := 0; ; i++ {
-		if err := os.WriteFile(filepath.Join(small, fmt.Sprint(i)), make([]byte, 4096), 0o600); err != nil {
-			break
-		}
-	}
+	testdisk.FillUp(t, small)
 	base := filepath.Join(small, "snakepit")
 	for range 3 {
 		d, err := Open(t.TempDir())
