@@ -247,7 +247,7 @@ fuzz: need-go ## Run each fuzz target for FUZZTIME
 
 .PHONY: clean
 clean: ## Remove what was built, but for the tools in .bin
-	rm -rf bin dist out .venv .venv-*
+	rm -rf bin dist out .venv .venv-* $(BIN)/tests
 
 ## What the above stand on
 

@@ -46,7 +46,11 @@ GO_FLAGS := -vet=off -timeout 60m
 WITH_RACE := -race -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc/...=-race=false
 IF_RACE = $(if $(RACE),$(WITH_RACE))
 # -short leaves out the tests that call package slow. With it, rapid tries a fifth of these cases and half of these steps.
-QUICK = RAPID_CHECKS=150 RAPID_STEPS=60 $(TESTRUN) go $@ $(GO_FLAGS) -short
+quick = RAPID_CHECKS=150 RAPID_STEPS=60 $(TESTRUN) go $(1) $(GO_FLAGS) -short
+QUICK = $(call quick,$@)
+# Go's cache holds no test programs, and linking them takes an eighth of `make test`. go test links only those that are
+# stale in this folder. CI has no use for them.
+KEEP_PROGRAMS = $(if $(RACE),,-ldflags='-s -w' -o $(BIN)/tests/$@/)
 # Most black-box tests wait for other processes, so more run at once than there are cores.
 BLACK_BOX := -tags integration -count=1 -parallel 4
 # marked STEP,MARK runs the tests that call slow.MARK. Some of them need the machine alone, so one package runs at a time.
@@ -103,6 +107,8 @@ lint-changed:
 prepare: ## Build the program, and make the Python environment that the tests need
 	@$(MAKE) -j2 build $(VENV)/arrow/.ready
 
+TOOLS := integration/bench integration/internal/testrun
+
 # The tests of these two steps share no memory, and would take minutes with the race detector.
 .PHONY: test-arch test-tools
 test-arch: need-go ## The rules about the code's shape
@@ -110,14 +116,18 @@ test-arch: need-go ## The rules about the code's shape
 	@$(QUICK) -count=1 ./integration/arch
 
 test-tools: need-go ## The tests of the benchmark's statistics, and of the program that runs the tests
-	@$(QUICK) -count=1 -tags integration ./integration/bench ./integration/internal/testrun
+	@$(QUICK) $(KEEP_PROGRAMS) -count=1 -tags integration $(TOOLS:%=./%)
 
-# Some packages mostly wait for Python, so more run at once than there are cores.
+# Some packages mostly wait for Python, so more run at once than there are cores. A folder can't keep the programs of two
+# packages with the same name, so the later ones have a run of their own.
+BESIDE_THE_CODE = $(IF_RACE) -count=1 -p 3 -shuffle=$(TEST_SEED)
 .PHONY: test-go
 test-go: need-go $(if $(RACE),need-cc) dev ## The Go tests beside the code
 	@echo "compiling and running Go's tests$(if $(RACE), with the race detector)"
-	@packages=$$(go list -e ./... | grep -v /integration); \
-	$(QUICK) $(IF_RACE) -count=1 -p 3 -shuffle=$(TEST_SEED) $$packages
+	@trap 'exit 130' INT; packages=$$(go list -e ./... | grep -v /integration); status=0; \
+	$(QUICK) $(KEEP_PROGRAMS) $(BESIDE_THE_CODE) $$(awk -F/ '!seen[$$NF]++' <<<"$$packages") || status=$$?; \
+	$(call quick,$@+namesakes) $(BESIDE_THE_CODE) $$(awk -F/ 'seen[$$NF]++' <<<"$$packages") || status=$$?; \
+	exit $$status
 
 .PHONY: test-python
 test-python: $(VENV)/arrow/.ready ## The tests of the Python SDK
@@ -126,8 +136,8 @@ test-python: $(VENV)/arrow/.ready ## The tests of the Python SDK
 .PHONY: test-integration
 test-integration: $(if $(RACE),need-cc) build dev ## The promises and other black-box tests: the built program, with real workers
 	@echo "running the built program with real workers, and the README's promises"
-	@packages=$$(go list -e -tags integration ./integration/... | grep -v -e /arch$$ -e /bench$$ -e /testrun$$ -e /releases$$ -e /models$$); \
-	$(QUICK) $(BLACK_BOX) $(IF_RACE) $$packages
+	@packages=$$(go list -e -tags integration ./integration/... | grep -v $(TOOLS:%=-e %$$) -e /arch$$ -e /releases$$ -e /models$$); \
+	$(QUICK) $(KEEP_PROGRAMS) $(BLACK_BOX) $(IF_RACE) $$packages
 
 ## The slices of `make test-full`
 

@@ -92,7 +92,9 @@ func TestPlantedTextFaultsAreFound(t *testing.T) {
 	for _, line := range []string{
 		"see /" + "work/main/README.md", "/" + "root/.cache", "cd /" + "home/ann/src", "# TO" + "DO: finish", "// FIX" + "ME",
 		"error: not" + " implemented", "https://py" + "pi.org/simple", "see issue" + " 12", "issue" + " #7",
-		"see DET" + "AILS 38", "fail" + "ed to open", "a line with a tail ",
+		"see DET" + "AILS 38", "fail" + "ed to open", "a line with a tail ", "a line with a tab\t",
+		"/" + "farm/a", "/" + "Users/ann/a", "XX" + "X", "files.python" + "hosted.org", "proxy." + "golang.org", "sum." + "golang.org",
+		"registry." + "npmjs.org", "Un" + "able to open",
 	} {
 		expect(t, line, textFaults("a.md", []byte("fine\n"+line+"\nfine\n")), "a.md:2")
 	}

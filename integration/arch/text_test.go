@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,20 +17,54 @@ import (
 // they don't match themselves.
 func textRules() []textRule {
 	return []textRule{
-		{regexp.MustCompile(`(^|[^\w.$}/-])/(?:work|root|farm|home/\w+|Users/\w+)/`), "a path of one machine"},
-		{regexp.MustCompile(`\b(?:TOD[O]|FIXM[E]|XX[X])\b`), "unfinished work"},
-		{regexp.MustCompile(`(?i)\bnot[ ](?:yet )?implemented\b`), "unfinished work"},
-		{regexp.MustCompile(`(?i)pypi[.]org|pythonhosted[.]org|proxy[.]golang|sum[.]golang|registry[.]npmjs`), "a registry's host name: the client's own setting says where packages come from"},
-		{regexp.MustCompile(`(?i)\bissue[ ]#?\d`), "an issue's number: say what it's about"},
-		{regexp.MustCompile(`\bDETAILS\b(?:\.md)?[ ]?\d*`), "a document that isn't in the repository"},
-		{regexp.MustCompile(`(?i)\b(?:failed|unable)[ ]to\b`), "an empty phrase: say where it happened"},
-		{regexp.MustCompile(`[ \t]+$`), "a space at the end of the line"},
+		{
+			regexp.MustCompile(`(^|[^\w.$}/-])/(?:work|root|farm|home/\w+|Users/\w+)/`),
+			[]string{"/work", "/root", "/farm", "/home", "/users"},
+			"a path of one machine",
+		},
+		{
+			regexp.MustCompile(`\b(?:TOD[O]|FIXM[E]|XX[X])\b`),
+			[]string{"todo", "fixme", "xxx"},
+			"unfinished work",
+		},
+		{
+			regexp.MustCompile(`(?i)\bnot[ ](?:yet )?implemented\b`),
+			[]string{"implemented"},
+			"unfinished work",
+		},
+		{
+			regexp.MustCompile(`(?i)pypi[.]org|pythonhosted[.]org|proxy[.]golang|sum[.]golang|registry[.]npmjs`),
+			[]string{"pypi", "pythonhosted", ".golang", "npmjs"},
+			"a registry's host name: the client's own setting says where packages come from",
+		},
+		{
+			regexp.MustCompile(`(?i)\bissue[ ]#?\d`),
+			[]string{"issue"},
+			"an issue's number: say what it's about",
+		},
+		{
+			regexp.MustCompile(`\bDETAILS\b(?:\.md)?[ ]?\d*`),
+			[]string{"details"},
+			"a document that isn't in the repository",
+		},
+		{
+			regexp.MustCompile(`(?i)\b(?:failed|unable)[ ]to\b`),
+			[]string{"failed", "unable"},
+			"an empty phrase: say where it happened",
+		},
+		{
+			regexp.MustCompile(`[ \t]+$`),
+			[]string{" \n", "\t\n"},
+			"a space at the end of the line",
+		},
 	}
 }
 
 type textRule struct {
 	pattern *regexp.Regexp
-	means   string
+	// Each line that matches contains one of these, once it's in lower case. Looking for them is far quicker than the pattern.
+	clues []string
+	means string
 }
 
 func TestTextSpeaksOfTheProjectAlone(t *testing.T) {
@@ -55,7 +90,11 @@ func textFaults(path string, content []byte) []string {
 	var faults []string
 	rules := textRules()
 	for i, line := range strings.Split(string(content), "\n") {
+		lower := strings.ToLower(line) + "\n"
 		for _, rule := range rules {
+			if !slices.ContainsFunc(rule.clues, func(clue string) bool { return strings.Contains(lower, clue) }) {
+				continue
+			}
 			if hit := rule.pattern.FindString(line); hit != "" {
 				faults = append(faults, fmt.Sprintf("%s:%d: %q is %s", path, i+1, strings.TrimSpace(hit), rule.means))
 			}

@@ -30,7 +30,10 @@ def notes():
 
 def test_one_module_imports_cloudpickle():
     def reaches(path):
-        nodes = ast.walk(ast.parse(path.read_text(encoding="utf-8")))
+        source = path.read_text(encoding="utf-8")
+        if "cloudpickle" not in source:
+            return False
+        nodes = ast.walk(ast.parse(source))
         texts = [node.value for node in nodes if isinstance(node, ast.Constant)]  # for sys.modules
         names = [*named(path, "snakepit"), *(text for text in texts if isinstance(text, str))]
         return any(name.partition(".")[0] == "cloudpickle" for name in names)

@@ -23,12 +23,14 @@ const module = "github.com/snakepit-go/snakepit"
 const twelfths = 12
 
 // runAll runs go test, and keeps the results. It first checks the marks, since this run skips the tests that have one.
-func runAll(ctx context.Context, step string, args []string, out io.Writer) error {
+// name is that of the step, followed by "+" and a word if the step has several runs.
+func runAll(ctx context.Context, name string, args []string, out io.Writer) error {
 	if _, err := findMarks(); err != nil {
 		return err
 	}
+	step, _, _ := strings.Cut(name, "+")
 	results, exit := goTest(ctx, step, args, out)
-	return errors.Join(exit, keepResults(step, results))
+	return errors.Join(exit, keepResults(name, results))
 }
 
 // runMarked runs go test for the tests that have a mark, and keeps the results.
