@@ -167,11 +167,13 @@ func TestInstallationLeavesOtherFoldersAlone(t *testing.T) {
 	}
 }
 
-func TestInstallationKeepsAProtobufThatFitsAndReplacesAnOlderOne(t *testing.T) {
+func TestInstallationKeepsAPackageThatFitsAndReplacesAnOlderOne(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	for version, isKept := range map[string]bool{"5.28.3": true, "4.25.3": false} {
-		t.Run(version, func(t *testing.T) {
+	for pins, isKept := range map[string]bool{
+		"protobuf==5.28.3 pydantic==2.11.7": true, "protobuf==4.25.3": false, "pydantic==2.10.6": false,
+	} {
+		t.Run(pins, func(t *testing.T) {
 			t.Parallel()
 			p := newPlace(t)
 			python := filepath.Join(p.dir, "env", "bin", "python")
@@ -183,11 +185,15 @@ func TestInstallationKeepsAProtobufThatFitsAndReplacesAnOlderOne(t *testing.T) {
 				return string(out)
 			}
 			run(program.Python(t), "-m", "venv", filepath.Join(p.dir, "env"))
-			run(python, "-m", "pip", "install", "protobuf=="+version)
+			run(python, append([]string{"-m", "pip", "install"}, strings.Fields(pins)...)...)
 			run(binary, "install-sdk", python)
-			if got := run(python, "-m", "pip", "freeze"); strings.Contains(got, "protobuf=="+version) != isKept {
-				t.Errorf("the environment has\n%s", got)
+			got := run(python, "-m", "pip", "freeze")
+			for pin := range strings.FieldsSeq(pins) {
+				if strings.Contains(got, pin) != isKept {
+					t.Errorf("the environment has\n%s", got)
+				}
 			}
+			run(python, "-m", "pip", "check")
 		})
 	}
 }

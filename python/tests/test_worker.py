@@ -279,6 +279,11 @@ def test_adapter_that_cannot_start_says_so_and_ends(
     assert not [p for p in tmp_path.iterdir() if p.is_socket()]
 
 
+def test_pydantic_that_misses_a_name_of_its_core_is_told_to_upgrade(start: Start) -> None:
+    _, e = failure_of(start("from pydantic_core import name_of_an_older_core").describe)
+    assert "pip install --upgrade pydantic" in e.hint
+
+
 @pytest.mark.slow
 def test_adapter_that_cannot_start_ends_unasked(start: Start) -> None:
     assert start("raise ValueError").process.wait(PATIENCE) == 1

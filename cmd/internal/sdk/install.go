@@ -67,6 +67,9 @@ func (t tools) install(ctx context.Context, path string) (Result, error) {
 	if err == nil && !after.complete() {
 		err = errdefs.New(errdefs.StartFailed, "the SDK is installed for %s, but can't be imported: %s", path, after.Fault)
 	}
+	if err == nil && after.Pydantic != before.Pydantic {
+		t.progress("pydantic " + before.Pydantic + " didn't fit the SDK, and was replaced by " + after.Pydantic)
+	}
 	r.Version = after.SDK
 	r.Installed = true
 	return r, err
@@ -78,16 +81,21 @@ func (t tools) put(ctx context.Context, path string, before state) error {
 	if err != nil {
 		return err
 	}
+	wanted := []string{wheel}
+	if strings.HasPrefix(before.Pydantic, "2.") {
+		// Each pydantic needs one exact pydantic-core. An installer that isn't told of it would replace only the core.
+		wanted = append(wanted, "pydantic>=2")
+	}
 	install := []string{path, "-m", "pip", "install", "--no-input", "--progress-bar", "off"}
-	commands := [][]string{slices.Concat(install, []string{wheel})}
+	commands := [][]string{slices.Concat(install, wanted)}
 	if before.SDK != "" { // pip keeps a package of the same version, whatever its files are
-		commands = append(commands, append(slices.Clone(commands[0]), "--force-reinstall", "--no-deps"))
+		commands = append(commands, slices.Concat(install, []string{wheel, "--force-reinstall", "--no-deps"}))
 		slices.Reverse(commands)
 	}
 	prefersUV := before.UV || !before.Pip
 	if uv, err := exec.LookPath("uv"); err == nil && prefersUV {
 		install = []string{uv, "pip", "install", "--python", path}
-		commands = [][]string{slices.Concat(install, []string{"--reinstall-package", "snakepit-sdk", wheel})}
+		commands = [][]string{slices.Concat(install, []string{"--reinstall-package", "snakepit-sdk"}, wanted)}
 	} else if !before.Pip {
 		if err := t.addPip(ctx, path); err != nil {
 			return err

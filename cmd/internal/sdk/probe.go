@@ -32,7 +32,8 @@ type state struct {
 	Fault    string `json:"fault"`    // why it can't
 
 	FreeThreaded bool     `json:"free_threaded"`
-	Pins         []string `json:"pins"` // its protobuf and its grpcio, as NAME==VERSION
+	Pydantic     string   `json:"pydantic"` // its version; empty: none is installed
+	Pins         []string `json:"pins"`     // its protobuf and its grpcio, as NAME==VERSION
 }
 
 // look asks a Python what it has.

@@ -24,6 +24,7 @@ if not found["old"]:
     found["sdk"] = version("snakepit-sdk")
     found["other"] = version("snakepit")
     found["pip"] = version("pip") != ""
+    found["pydantic"] = version("pydantic")
     found["pins"] = [n + "==" + version(n) for n in ("protobuf", "grpcio") if version(n)]
     if found["sdk"]:
         installed = importlib.metadata.distribution("snakepit-sdk")

@@ -377,6 +377,8 @@ def _hint(target: str, e: BaseException) -> str:
         if package == "snakepit_bridge":  # it's part of the SDK, and its message has the advice
             return ""
         return f"is {package} installed for {sys.executable}?"
+    if isinstance(e, ImportError) and (e.name or "").startswith("pydantic_core"):
+        return "pydantic doesn't fit the SDK's pydantic-core; run `pip install --upgrade pydantic`"
     where, _ = _target.split(target)
     file = where if _target.is_file(where) else ""
     return pathhint.for_relative_import(e, file) or pathhint.for_missing_file(e)
