@@ -3,9 +3,11 @@
 package releases_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/internal/release"
+	"github.com/snakepit-go/snakepit/integration/program"
 )
 
 // TestHostAndSDKAreUpgradedSeparately pairs the last release's program with today's SDK, and the other way round.
@@ -24,5 +26,9 @@ func TestHostAndSDKAreUpgradedSeparately(t *testing.T) {
 				h.stop(t)
 			})
 		}
+	}
+	found := today.must(t, "examined", "doctor", "keeper.py", "--set", "python="+program.Python(t), "--set", "env=PYTHONPATH="+today.sdk)
+	if !strings.Contains(found, "snakepit install-sdk") {
+		t.Errorf("the doctor doesn't warn of the old SDK:\n%s", found)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/snakepit-go/snakepit/internal/environment"
 	"github.com/snakepit-go/snakepit/internal/jsontool"
 	"github.com/snakepit-go/snakepit/proto/errdefs"
+	"github.com/snakepit-go/snakepit/python"
 )
 
 const (
@@ -32,7 +33,7 @@ func (d Doctor) checkPool(ctx context.Context, p assembly.PoolPreflight) {
 		d.failed(failedPart(err), err, "`snakepit tools` with the adapter shows its traceback")
 		return
 	}
-	d.okf("sdk", "%s on %s speaks this program's protocol", worker.SDK, worker.Runtime)
+	d.sdk(worker)
 	if p.Environment.Python != "" {
 		d.timeZones(ctx, worker.Executable)
 	}
@@ -52,6 +53,16 @@ func (d Doctor) checkPool(ctx context.Context, p assembly.PoolPreflight) {
 	d.profile(p.Settings, took)
 	d.schemas(worker.Tools)
 	d.hints(worker.Tools)
+}
+
+// sdk warns of a Python SDK of another version, since the SDK decides which fields of a result a caller gets.
+func (d Doctor) sdk(worker driver.Description) {
+	if strings.HasPrefix(worker.Runtime, "cpython") && worker.SDK != python.Version() {
+		found := fmt.Sprintf("the workers get the SDK %s and follow its rules, and this program has %s", worker.SDK, python.Version())
+		d.report(Warning, "sdk", found, "run `snakepit install-sdk` for the pool's Python, or make its pack again, and then `snakepit reload`")
+		return
+	}
+	d.okf("sdk", "%s on %s speaks this program's protocol", worker.SDK, worker.Runtime)
 }
 
 func failedPart(err error) string {
