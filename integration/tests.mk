@@ -1,7 +1,7 @@
 # The tests. integration/DESIGN.md says what belongs where.
 
 # From 1 to 12: `make test-full` runs only that part of the slices slow, system and models, the SDK's fast tests on the newest
-# Python, and the last release's data, as CI does.
+# Python, and the data of the last release and of at most one other, as CI does.
 export TWELFTH ?=
 # The slices of `make test-full`. Each is a target with "test-" before its name.
 SLICES ?= slow system models pythons releases
@@ -48,9 +48,14 @@ IF_RACE = $(if $(RACE),$(WITH_RACE))
 # -short leaves out the tests that call package slow. With it, rapid tries a fifth of these cases and half of these steps.
 quick = RAPID_CHECKS=150 RAPID_STEPS=60 $(TESTRUN) go $(1) $(GO_FLAGS) -short
 QUICK = $(call quick,$@)
-# Go's cache holds no test programs, and linking them takes an eighth of `make test`. go test links only those that are
-# stale in this folder. CI has no use for them.
+# quick_in FLAGS runs the tests of the shell's $packages. Go's cache holds no test programs, and linking them takes an eighth of
+# `make test`. So they stay in a folder, where go test links only the stale ones. CI has no use for that.
+# One folder can't hold the programs of two packages with the same name, so the later ones have a run of their own.
 KEEP_PROGRAMS = $(if $(RACE),,-ldflags='-s -w' -o $(BIN)/tests/$@/)
+quick_in = trap 'exit 130' INT; status=0; namesakes=$$(awk -F/ 'seen[$$NF]++' <<<"$$packages"); \
+  $(QUICK) $(KEEP_PROGRAMS) $(1) $$(awk -F/ '!seen[$$NF]++' <<<"$$packages") || status=$$?; \
+  [ -z "$$namesakes" ] || $(call quick,$@+namesakes) $(1) $$namesakes || status=$$?; \
+  exit $$status
 # Most black-box tests wait for other processes, so more run at once than there are cores.
 BLACK_BOX := -tags integration -count=1 -parallel 4
 # marked STEP,MARK runs the tests that call slow.MARK. Some of them need the machine alone, so one package runs at a time.
@@ -87,14 +92,15 @@ test-full: need-go need-cc ## All other tests; SLICES="slow system models python
 .PHONY: check-go check-python lint-changed
 # -export shows whether the packages that import a changed one still compile. Unlike go build, it links no programs.
 check-go:
-	@packages=$$($(TESTRUN) changed go $(BASE)); [ -n "$$packages" ] || exit 0; \
+	@packages=$$($(TESTRUN) changed go $(BASE)); [ -n "$$packages" ] || { echo "no package of Go has changed"; exit; }; \
 	go list -export ./... >/dev/null; \
 	packages=$$(go list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $$packages); \
-	[ -z "$$packages" ] || $(QUICK) $$packages
+	[ -n "$$packages" ] || { echo "the changed packages have no fast tests of their own: run make test"; exit; }; \
+	$(QUICK) $$packages
 
 # pytest's status 5 means that these files have only slow tests.
 check-python:
-	@files=$$($(TESTRUN) changed python $(BASE)); [ -n "$$files" ] || exit 0; \
+	@files=$$($(TESTRUN) changed python $(BASE)); [ -n "$$files" ] || { echo "no module of the SDK has changed"; exit; }; \
 	cd python; $(call pytest,$(VENV),$@,$(IN_PARALLEL) -m 'not arrow and not slow' $${files//python\//}) || [ $$? = 5 ]
 
 lint-changed:
@@ -118,16 +124,12 @@ test-arch: need-go ## The rules about the code's shape
 test-tools: need-go ## The tests of the benchmark's statistics, and of the program that runs the tests
 	@$(QUICK) $(KEEP_PROGRAMS) -count=1 -tags integration $(TOOLS:%=./%)
 
-# Some packages mostly wait for Python, so more run at once than there are cores. A folder can't keep the programs of two
-# packages with the same name, so the later ones have a run of their own.
-BESIDE_THE_CODE = $(IF_RACE) -count=1 -p 3 -shuffle=$(TEST_SEED)
+# Some packages mostly wait for Python, so more run at once than there are cores.
 .PHONY: test-go
 test-go: need-go $(if $(RACE),need-cc) dev ## The Go tests beside the code
 	@echo "compiling and running Go's tests$(if $(RACE), with the race detector)"
-	@trap 'exit 130' INT; packages=$$(go list -e ./... | grep -v /integration); status=0; \
-	$(QUICK) $(KEEP_PROGRAMS) $(BESIDE_THE_CODE) $$(awk -F/ '!seen[$$NF]++' <<<"$$packages") || status=$$?; \
-	$(call quick,$@+namesakes) $(BESIDE_THE_CODE) $$(awk -F/ 'seen[$$NF]++' <<<"$$packages") || status=$$?; \
-	exit $$status
+	@packages=$$(go list -e ./... | grep -v /integration); \
+	$(call quick_in,$(IF_RACE) -count=1 -p 3 -shuffle=$(TEST_SEED))
 
 .PHONY: test-python
 test-python: $(VENV)/arrow/.ready ## The tests of the Python SDK
@@ -137,7 +139,7 @@ test-python: $(VENV)/arrow/.ready ## The tests of the Python SDK
 test-integration: $(if $(RACE),need-cc) build dev ## The promises and other black-box tests: the built program, with real workers
 	@echo "running the built program with real workers, and the README's promises"
 	@packages=$$(go list -e -tags integration ./integration/... | grep -v $(TOOLS:%=-e %$$) -e /arch$$ -e /releases$$ -e /models$$); \
-	$(QUICK) $(KEEP_PROGRAMS) $(BLACK_BOX) $(IF_RACE) $$packages
+	$(call quick_in,$(BLACK_BOX) $(IF_RACE))
 
 ## The slices of `make test-full`
 
@@ -235,12 +237,13 @@ NEWEST ?= $*
 test-python-%: $(abspath .)/.venv-%/arrow/.ready
 	@$(call sdk_tests,$(abspath .venv-$*),test-pythons+$*,not arrow$(if $(filter $(NEWEST),$*),, and not slow))
 
-# A twelfth has the tests that compat/DESIGN.md names, and of the stored data only that of the last release.
-of_last_release = -run '^TestStoredDataOpensWhole$$/^$(shell tail -1 integration/internal/release/releases.txt | cut -c1-7)$$|^TestHostAndSDKAreUpgradedSeparately$$'
+# A twelfth has the tests that compat/DESIGN.md names. It opens the data of the last release, and of the release with its own number.
+releases_of_twelfth = $(shell grep '^[0-9a-f]' integration/internal/release/releases.txt | sed -n '$(TWELFTH)p;$$p' | cut -c1-7 | paste -sd'|')
+of_twelfth = -run '^TestStoredDataOpensWhole$$/^($(releases_of_twelfth))$$|^TestHostAndSDKAreUpgradedSeparately$$'
 
 .PHONY: test-releases
 test-releases: need-go dev $(BIN)/rclone movable-python ## Open the data that each release stored
-	@$(TESTRUN) go $@ $(GO_FLAGS) -count=1 -tags integration $(if $(TWELFTH),$(of_last_release)) ./integration/releases
+	@$(TESTRUN) go $@ $(GO_FLAGS) -count=1 -tags integration $(if $(TWELFTH),$(of_twelfth)) ./integration/releases
 
 ## Beyond both
 

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/snakepit-go/snakepit/integration/internal/release"
+	"github.com/snakepit-go/snakepit/internal/slow"
 )
 
 // TestStoredStateOfAGeneratorCountsAsSeeded is about the one release whose checkpoints have each generator's state, and
 // don't say whether a cell has seeded it.
 func TestStoredStateOfAGeneratorCountsAsSeeded(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	all := release.All()
 	old, today := versions(t, all[slices.IndexFunc(all, func(r release.Release) bool { return r.String() == "0c47ac9" })])

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -42,15 +43,12 @@ func printChanged(ctx context.Context, language, base string, out io.Writer) err
 }
 
 // changedFiles returns the files that differ from the commit base, with those that Git doesn't track yet.
-// If base is empty, it returns the uncommitted files, or else the files of the last commit.
+// If base is empty, it compares with the last commit. If no tracked file differs from that, it takes that commit's files.
 func changedFiles(ctx context.Context, base string) ([]string, error) {
-	if base == "" {
-		if files, err := changedFiles(ctx, "HEAD"); err != nil || len(files) > 0 {
-			return files, err
-		}
-		return gitFiles(ctx, "show", "-z", "--format=", "--name-only", "--no-renames", "--first-parent")
+	tracked, err := gitFiles(ctx, "diff", "-z", "--name-only", "--no-renames", cmp.Or(base, "HEAD"), "--")
+	if err == nil && base == "" && len(tracked) == 0 {
+		tracked, err = gitFiles(ctx, "show", "-z", "--format=", "--name-only", "--no-renames", "--first-parent")
 	}
-	tracked, err := gitFiles(ctx, "diff", "-z", "--name-only", "--no-renames", base, "--")
 	if err != nil {
 		return nil, err
 	}
@@ -68,23 +66,24 @@ func gitFiles(ctx context.Context, args ...string) ([]string, error) {
 	return strings.FieldsFunc(string(out), func(r rune) bool { return r == 0 }), nil
 }
 
-// packageOf returns the package that a file belongs to: that of a Go file's folder, or that of a testdata folder.
+// packageOf returns the package that a file belongs to, which is the nearest one above it. So a package has its test data
+// and the files that it embeds. The root's package has only its Go files, and the SDK's modules belong to no package.
 func packageOf(file string) ([]string, error) {
-	if file == "go.mod" || file == ".golangci.yml" {
+	switch {
+	case slices.Contains([]string{"go.mod", "go.sum", ".golangci.yml"}, file):
 		return []string{"./..."}, nil
+	case path.Dir(file) == "." && path.Ext(file) == ".go":
+		return []string{"."}, nil
+	case strings.HasPrefix(file, sdkSource) || strings.HasPrefix(file, sdkTests):
+		return nil, nil
 	}
-	folder, _, isTestdata := strings.Cut("./"+file, "/testdata/")
-	if !isTestdata {
-		if path.Ext(file) != ".go" {
-			return nil, nil
+	folder, _, _ := strings.Cut(path.Dir(file)+"/", "/testdata/")
+	for folder = path.Clean(folder); folder != "."; folder = path.Dir(folder) {
+		if sources, err := filepath.Glob(folder + "/*.go"); err != nil || len(sources) > 0 {
+			return []string{"./" + folder}, err
 		}
-		folder = strings.TrimSuffix("./"+path.Dir(file), "/.")
 	}
-	sources, err := filepath.Glob(folder + "/*.go")
-	if len(sources) == 0 {
-		return nil, err
-	}
-	return []string{folder}, nil
+	return nil, nil
 }
 
 // pythonTestsOf returns the SDK's test files for a changed file. For a module, these are the files that import the

@@ -54,6 +54,9 @@ func TestChangedFileChoosesItsPackageOrItsTests(t *testing.T) {
 		"pool/new_test.go":                    {packages: "./pool"},
 		"pool/testdata/deep/main.go":          {packages: "./pool"},
 		"go.mod":                              {packages: "./..."},
+		"go.sum":                              {packages: "./..."},
+		"pool/assets/page.js":                 {packages: "./pool"},
+		"Makefile":                            {},
 		"docs/jobs.md":                        {},
 		"python/tests/test_new.py":            {tests: "python/tests/test_new.py"},
 		"python/tests/worker_host.py":         {tests: "python/tests/test_turns.py"},
@@ -63,6 +66,7 @@ func TestChangedFileChoosesItsPackageOrItsTests(t *testing.T) {
 		t.Run(file, func(t *testing.T) {
 			repository(t)
 			put(t, file, "changed")
+			git(t, "add", file)
 			wantChanged(t, want.packages, "go")
 			wantChanged(t, want.tests, "python")
 		})
@@ -78,6 +82,9 @@ func TestCleanTreeIsCheckedByItsLastCommit(t *testing.T) {
 		t.Fatal(err)
 	}
 	commit(t)
+	put(t, "notes.txt", "a stray file hides nothing")
 	wantChanged(t, "./pool", "go")
 	wantChanged(t, ". ./pool", "go", "HEAD~2")
+	put(t, "fresh/fresh.go", "package fresh")
+	wantChanged(t, "./fresh ./pool", "go")
 }

@@ -25,21 +25,40 @@ var (
 	slowModule     = regexp.MustCompile(`(?m)^pytestmark = .*slow`)
 )
 
+// isInEachRun reports whether every .ci/run has a test, provided that a DESIGN.md names it.
+func isInEachRun(path, head, name, makefile string) bool {
+	switch {
+	case strings.HasSuffix(path, ".py"):
+		return strings.HasPrefix(path, sdkTests) && !strings.Contains(head, "mark.slow")
+	case strings.HasPrefix(path, "integration/releases/"):
+		return strings.Contains(head, "slow.Test") || strings.Contains(makefile, "^"+name+"$$")
+	}
+	return !strings.HasPrefix(path, "integration/models/") && !strings.Contains(head, "slow.Libraries")
+}
+
 func TestCIRunsEachTestThatADesignNames(t *testing.T) {
 	t.Chdir("../../..")
 	missing, err := findInvariants()
 	if err != nil || len(missing) == 0 {
 		t.Fatalf("%d tests are named, %v", len(missing), err)
 	}
+	skips, err := readList(skipsFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	makefile, err := os.ReadFile("integration/tests.mk")
+	if err != nil {
+		t.Fatal(err)
+	}
 	remove := func(head *regexp.Regexp) func(string) error {
 		return func(path string) error {
 			text, err := os.ReadFile(path)
-			isInFolder := func(folder string) bool { return strings.HasPrefix(path, "integration/"+folder+"/") }
-			if slices.ContainsFunc([]string{"models", "installers"}, isInFolder) || slowModule.Match(text) {
+			if slowModule.Match(text) {
 				return err
 			}
 			for _, found := range head.FindAllStringSubmatch(string(text), -1) {
-				if !strings.Contains(found[0], "slow.Libraries") && !strings.Contains(found[0], "mark.slow") {
+				maySkip := slices.ContainsFunc(skips, func(e entry) bool { return e.test == found[1] })
+				if !maySkip && isInEachRun(path, found[0], found[1], string(makefile)) {
 					delete(missing, found[1])
 				}
 			}
