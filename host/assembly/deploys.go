@@ -41,7 +41,8 @@ func (h *Host) openDeploys(ctx context.Context) error {
 		}
 	}
 	if d := h.set.deployed; d.Dir != "" {
-		_, _ = fmt.Fprintf(h.cfg.progress(), "the deployed version %d runs in the pools: %s\n", d.Number, strings.Join(d.Pools, ", ")) // progress may be lost
+		const text = "the deployed version %d runs in the pools: %s; it replaces their configuration until `snakepit deploy --remove`\n"
+		_, _ = fmt.Fprintf(h.cfg.progress(), text, d.Number, strings.Join(d.Pools, ", ")) // progress may be lost
 	}
 	return nil
 }

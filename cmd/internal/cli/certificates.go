@@ -64,7 +64,7 @@ revocation can't be undone. For a node's certificate, use snakepit cluster remov
 		if p.json() {
 			return output.JSON(p.stdout, revokedCertificates{ended, out.Warning})
 		}
-		defer p.printReach(out, "all nodes of the cluster refuse it; one that is away does when it's back")
+		defer p.printReach(out, "all nodes of the cluster refuse it; a node that is down will refuse it once it's back")
 		return output.Table(p.stdout, certificateRows(ended))
 	}))
 	cmd.Flags().StringVar(&serial, "serial", "", "revoke only the certificate with this `NUMBER`, in hexadecimal digits")

@@ -62,7 +62,7 @@ logins, MCP sessions and streams of events end. Calls that are already running g
 		if p.json() {
 			return output.JSON(p.stdout, revokedToken{args[0], out.Shared, out.Warning})
 		}
-		defer p.printReach(out, "all nodes of the cluster refuse it; one that is away does when it's back")
+		defer p.printReach(out, "all nodes of the cluster refuse it; a node that is down will refuse it once it's back")
 		return printLines(p.stdout, "revoked "+args[0]+"\n")
 	}))
 }
