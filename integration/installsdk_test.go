@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/snakepit-go/snakepit/integration/internal/release"
 	"github.com/snakepit-go/snakepit/integration/program"
 	"github.com/snakepit-go/snakepit/internal/slow"
 )
@@ -177,23 +178,44 @@ func TestInstallationKeepsAPackageThatFitsAndReplacesAnOlderOne(t *testing.T) {
 			t.Parallel()
 			p := newPlace(t)
 			python := filepath.Join(p.dir, "env", "bin", "python")
-			run := func(name string, args ...string) string {
-				out, err := exec.CommandContext(t.Context(), name, args...).CombinedOutput()
-				if err != nil {
-					t.Fatalf("%s: %v\n%s", args, err, out)
-				}
-				return string(out)
-			}
-			run(program.Python(t), "-m", "venv", filepath.Join(p.dir, "env"))
-			run(python, append([]string{"-m", "pip", "install"}, strings.Fields(pins)...)...)
-			run(binary, "install-sdk", python)
-			got := run(python, "-m", "pip", "freeze")
+			succeed(t, program.Python(t), "-m", "venv", filepath.Join(p.dir, "env"))
+			succeed(t, python, append([]string{"-m", "pip", "install"}, strings.Fields(pins)...)...)
+			succeed(t, binary, "install-sdk", python)
+			got := succeed(t, python, "-m", "pip", "freeze")
 			for pin := range strings.FieldsSeq(pins) {
 				if strings.Contains(got, pin) != isKept {
 					t.Errorf("the environment has\n%s", got)
 				}
 			}
-			run(python, "-m", "pip", "check")
+			succeed(t, python, "-m", "pip", "check")
 		})
 	}
+}
+
+func TestFailedInstallationLeavesTheLastReleasesSDKWorking(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	tree, err := release.Newest().Tree(t.Context(), program.Root(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := newPlace(t)
+	python := filepath.Join(p.dir, "env", "bin", "python")
+	succeed(t, program.Python(t), "-m", "venv", filepath.Join(p.dir, "env"))
+	succeed(t, python, "-m", "pip", "install", filepath.Join(tree, "python"))
+	p.env = append(p.env, "PIP_NO_INDEX=1")
+	if o := p.run(t, "install-sdk", python); o.code != 1 || !strings.Contains(o.stderr, "No matching distribution") {
+		t.Errorf("exit %d, %s; want a failure for a missing package", o.code, o.stderr)
+	}
+	succeed(t, python, "-c", "import snakepit._worker")
+}
+
+// succeed runs a program that must succeed, and returns its output.
+func succeed(t *testing.T, name string, args ...string) string {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), name, args...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", args, err, out)
+	}
+	return string(out)
 }

@@ -88,7 +88,7 @@ func (t tools) put(ctx context.Context, path string, before state) error {
 	}
 	install := []string{path, "-m", "pip", "install", "--no-input", "--progress-bar", "off"}
 	commands := [][]string{slices.Concat(install, wanted)}
-	if before.SDK != "" { // pip keeps a package of the same version, whatever its files are
+	if before.SDK == python.Version() { // pip keeps a package of the same version, whatever its files are
 		commands = append(commands, slices.Concat(install, []string{wheel, "--force-reinstall", "--no-deps"}))
 		slices.Reverse(commands)
 	}
