@@ -6,7 +6,7 @@ import shutil
 from pathlib import Path
 
 import pytest
-from machine import BACKEND, LIST, BuildError, own, project, publish_uv, script, sha256
+from machine import BACKEND, LIST, SDK, BuildError, own, project, publish_uv, script, sha256
 from tiny_backend import write_wheel
 
 EXPLICIT = """[[tool.uv.index]]
@@ -123,6 +123,19 @@ def test_a_uv_lock_that_the_sdk_cannot_run_with_names_the_command_that_mends_it(
         either.ask(project=".", setup=True, upgrade=True)
     either.uv("lock", "-P", "protobuf")
     assert "protobuf==7.0" in either.ask(project=".")["packages"]
+
+
+def test_the_command_for_an_old_core_of_pydantic_moves_pydantic(with_uv):
+    with_uv.write({"../sdk/pyproject.toml": SDK.replace('"msgspec"', '"pydantic-core>=2"')})
+    with_uv.write({"pyproject.toml": project("mine", "pydantic")})
+    for version in "1.0", "2.0":
+        with_uv.publish("pydantic-core", version, files={"pydantic_core.py": ""})
+        with_uv.publish("pydantic", version, f"pydantic-core=={version}")
+        with_uv.uv("lock")  # the second one keeps the versions of the first
+    with pytest.raises(BuildError, match=r"hint: run `uv lock -P pydantic`"):
+        with_uv.ask(project=".", setup=True)
+    with_uv.uv("lock", "-P", "pydantic")
+    assert "pydantic==2.0" in with_uv.ask(project=".")["packages"]
 
 
 def test_the_lock_of_a_workspace_gives_way_to_the_sdk_with_a_warning(either):

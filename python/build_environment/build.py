@@ -34,7 +34,10 @@ from .variables import is_on
 from .versions import fits, normal_pin
 from .wanted import Needs
 
-PIN_OF_SDK = f"the SDK comes with the program: widen a pin of {SDK} that excludes its version"
+PIN_OF_SDK = (
+    f"the SDK comes with the program: widen a pin that excludes that version of {SDK}, "
+    "or a package that the SDK needs; pydantic 2 must be 2.11 or newer"
+)
 
 
 def build(r: Request, needs: Needs, pins: Pins, series: str, *, can_do_without: bool) -> Path:
@@ -86,7 +89,9 @@ def check_uv_locks(r: Request, needs: Needs) -> dict[str, str]:
                 continue
             msg = f"{d.lock} has {name} {versions[0]}, and the SDK needs {requirement}"
             script = f" --script {d.path.name}" if d.is_script else ""
-            hint = f"run `uv lock{script} -P {name}`"
+            # pydantic holds its core at one version, so the core moves only with it.
+            is_held = name == "pydantic-core" and any(p["name"] == "pydantic" for p in d.locked)
+            hint = f"run `uv lock{script} -P {'pydantic' if is_held else name}`"
             if not d.is_script and not d.workspace:
                 failure = InstallError(msg)
                 failure.hint = hint

@@ -281,7 +281,7 @@ def test_adapter_that_cannot_start_says_so_and_ends(
 
 def test_pydantic_that_misses_a_name_of_its_core_is_told_to_upgrade(start: Start) -> None:
     _, e = failure_of(start("from pydantic_core import name_of_an_older_core").describe)
-    assert "pip install --upgrade pydantic" in e.hint
+    assert f"upgrade pydantic for {sys.executable}" in e.hint
 
 
 @pytest.mark.slow

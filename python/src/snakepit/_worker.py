@@ -378,7 +378,7 @@ def _hint(target: str, e: BaseException) -> str:
             return ""
         return f"is {package} installed for {sys.executable}?"
     if isinstance(e, ImportError) and (e.name or "").startswith("pydantic_core"):
-        return "pydantic doesn't fit the SDK's pydantic-core; run `pip install --upgrade pydantic`"
+        return f"pydantic doesn't fit its pydantic-core: upgrade pydantic for {sys.executable}"
     where, _ = _target.split(target)
     file = where if _target.is_file(where) else ""
     return pathhint.for_relative_import(e, file) or pathhint.for_missing_file(e)
