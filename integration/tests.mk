@@ -48,11 +48,13 @@ IF_RACE = $(if $(RACE),$(WITH_RACE))
 # -short leaves out the tests that call package slow. With it, rapid tries a fifth of these cases and half of these steps.
 quick = RAPID_CHECKS=150 RAPID_STEPS=60 $(TESTRUN) go $(1) $(GO_FLAGS) -short
 QUICK = $(call quick,$@)
+WITH_TESTS := {{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}
 # quick_in FLAGS runs the tests of the shell's $packages. Go's cache holds no test programs, and linking them takes an eighth of
 # `make test`. So they stay in a folder, where go test links only the stale ones. CI has no use for that.
 # One folder can't hold the programs of two packages with the same name, so the later ones have a run of their own.
 KEEP_PROGRAMS = $(if $(RACE),,-ldflags='-s -w' -o $(BIN)/tests/$@/)
-quick_in = trap 'exit 130' INT; status=0; namesakes=$$(awk -F/ 'seen[$$NF]++' <<<"$$packages"); \
+quick_in = trap 'exit 130' INT; status=0; \
+  packages=$$(go list -e -tags integration -f '$(WITH_TESTS)' $$packages); namesakes=$$(awk -F/ 'seen[$$NF]++' <<<"$$packages"); \
   $(QUICK) $(KEEP_PROGRAMS) $(1) $$(awk -F/ '!seen[$$NF]++' <<<"$$packages") || status=$$?; \
   [ -z "$$namesakes" ] || $(call quick,$@+namesakes) $(1) $$namesakes || status=$$?; \
   exit $$status
@@ -94,7 +96,7 @@ test-full: need-go need-cc ## All other tests; SLICES="slow system models python
 check-go:
 	@packages=$$($(TESTRUN) changed go $(BASE)); [ -n "$$packages" ] || { echo "no package of Go has changed"; exit; }; \
 	go list -export ./... >/dev/null; \
-	packages=$$(go list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $$packages); \
+	packages=$$(go list -e -f '$(WITH_TESTS)' $$packages); \
 	[ -n "$$packages" ] || { echo "the changed packages have no fast tests of their own: run make test"; exit; }; \
 	$(QUICK) $$packages
 
