@@ -257,6 +257,14 @@ def own_host(tmp_path):
             yield made
 
 
+@pytest.fixture
+def unhurried_host(own_host):
+    """Its worker finds no checkpoint too slow for the call's slot, however busy the machine is."""
+    costs = "__import__('importlib').import_module('snakepit._sessions.memory.costs')"
+    own_host.plain(f"vars({costs}).update(MAX_IN_SLOT={PATIENCE}, _QUICK={PATIENCE})")
+    return own_host
+
+
 def test_worker_asks_once_for_each_epoch_and_at_each_load(host):
     host.run("m['a'] = 1")
     assert host.result(host.start("size")) == 1
@@ -295,10 +303,10 @@ def test_checkpoint_that_is_large_or_lacks_a_key_takes_the_socket(host, value):
     assert upload.sent > 1000 or list(upload.left_out) == ["a"]
 
 
-def test_checkpoint_comes_with_the_result_and_a_read_changes_nothing(own_host):
-    host = own_host
+def test_checkpoint_comes_with_the_result_and_a_read_changes_nothing(unhurried_host):
+    host = unhurried_host
     host.is_sync = True
-    host.run("m['a'] = 1")  # its imports may take too long
+    host.run("m['a'] = 1")
     host.result(host.request("save", is_sync=True, max_patch=1000, attaches=True))
     changed = host.attached("m['a'] = 2")
     read = host.attached("m['a']")
@@ -321,8 +329,8 @@ def test_host_has_to_ask_for_a_checkpoint_that_is_slow_or_fails(host, code):
     assert host.attached(code) is None
 
 
-def test_class_that_is_new_to_a_memory_is_not_pickled_in_the_slot(own_host):
-    host = own_host
+def test_class_that_is_new_to_a_memory_is_not_pickled_in_the_slot(unhurried_host):
+    host = unhurried_host
     host.is_sync = True
     assert host.attached("m['a'] = Node()") is None
     host.result(host.request("save", is_sync=True, max_patch=1000, attaches=True))
